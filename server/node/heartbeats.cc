@@ -116,9 +116,6 @@ Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
   Heartbeat heartbeat = common_;
   heartbeat.heard_ago = peers_->HeardAgo(peer, now);
   heartbeat.lag = replicas_->led().LagOf(peer);
-  // Releases before 0.11.0 ignore the bytes, but are not ready while they are probed.
-  if (heartbeat.lag.bytes > kInFlightBytes)
-    heartbeat.lag.probed = std::max(heartbeat.lag.probed, 1U);
   return heartbeat;
 }
 

@@ -89,8 +89,7 @@ void NodeParts::Adopt(Instant now) {
   options.replicas.seed ^= ClientId(context);
   // The applied entries that all replicas keep should fit the CPU's cache.
   options.replicas.cache_bytes /= std::clamp(context.topology->partitions() / 256, 1U, 8U);
-  replicas.emplace(options.replicas, context.self);
-  LogReignsIfPermitted();
+  replicas.emplace(options.replicas, context.self, context.incarnation.nonce);
   std::map<PartitionId, Status> damages;
   for (const RecoveredReplica& one : options.recovered) {
     if (!one.damage.ok()) damages.emplace(one.partition, one.damage);
@@ -110,7 +109,6 @@ void NodeParts::AdoptNext(Instant now) {
     if (topology.Find(peer) == nullptr) ForgetPeer(peer);
   }
   peers->SetMembers(topology, context.self, now);
-  LogReignsIfPermitted();
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     replicas->SetOrder(PartitionId{p}, context.DesiredNodes(PartitionId{p}));
   }
@@ -126,10 +124,6 @@ void NodeParts::ForgetPeer(NodeId peer) {
   leadership.ForgetPeer(peer);
   replicas->ForgetPeer(peer);
   routes.ForgetPeer(peer);
-}
-
-void NodeParts::LogReignsIfPermitted() {
-  if (context.topology->Permits(Feature::kReigns)) replicas->LogReigns(context.incarnation.nonce);
 }
 
 void NodeParts::OnHealth(const heartbeat::HealthChange& change, Instant now) {

@@ -78,7 +78,6 @@ struct NodeParts {
   void Adopt(Instant now);
   void AdoptNext(Instant now);
   void ForgetPeer(NodeId peer);  // It is no member any more.
-  void LogReignsIfPermitted();
 
   void OnShardMessage(ShardMessage message);  // In shard_notes.cc.
   void OnFrame(NodeId peer, Frame&& frame, Instant now);

@@ -26,10 +26,10 @@ struct Command {
   Mutation mutation;
 
   // Hashes of the mutation (`what`) and of the caller (`who`), to detect that `id` is reused for
-  // another request. The owner sets `what` only if Feature::kRequestPurpose is enabled.
+  // another request. The owner sets `what`.
   Purpose purpose = {};
 
-  // The owner's time when it proposed the command; 0 until Feature::kExpiry is permitted.
+  // The owner's time when it proposed the command; 0 in entries of feature levels 1 and 2.
   UnixMillis now = 0;
 
   // In a request, never in the log: the keys of `mutation` may be in several partitions.

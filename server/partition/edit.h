@@ -58,7 +58,7 @@ struct Edit {
   bool shrinks = false;         // Its maker knows that it adds no data, so a full disk takes it.
   std::vector<PartChange> parts = {};  // In ascending order, each number once.
 
-  // Whether the key keeps its parts, and takes some from `draft`. That needs Feature::kStaging.
+  // Whether the key keeps its parts, and takes some from `draft`.
   [[nodiscard]] bool is_staged() const { return base == Base::kKey && draft != 0; }
 
   // The key's value afterwards; nullopt if it is a patch that does not fit.

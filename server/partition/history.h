@@ -22,7 +22,7 @@
 namespace kvd::partition {
 
 struct Reign {
-  Term term = 0;       // 0: no reign, as before Feature::kReigns.
+  Term term = 0;       // 0: no reign, as in entries below feature level 7.
   uint64_t nonce = 0;  // 0: the owner began its term before it knew of that feature.
 
   friend bool operator==(const Reign&, const Reign&) = default;

@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/features.h"
 #include "common/types.h"
 
 namespace kvd::partition {
@@ -48,8 +47,6 @@ struct ActionTraits {
   // Whether the action computes a number from the stored value and, outside of a batch, returns it.
   // Such an action needs read permission, and keeps the key's expiry time.
   bool computes = false;
-  // The cluster feature that must be enabled for this action. Writes with is_plain need none.
-  Feature feature = Feature::kExpiry;
 };
 
 inline constexpr std::array kActions = {
@@ -59,9 +56,9 @@ inline constexpr std::array kActions = {
     ActionTraits{.name = "touch", .may_grow = true},
     ActionTraits{.name = "check"},
     ActionTraits{.name = "expire"},
-    ActionTraits{.name = "patch", .has_value = true, .feature = Feature::kPatches},
-    ActionTraits{.name = "edit", .has_value = true, .feature = Feature::kParts},
-    ActionTraits{.name = "draft", .has_value = true, .may_grow = true, .feature = Feature::kParts},
+    ActionTraits{.name = "patch", .has_value = true},
+    ActionTraits{.name = "edit", .has_value = true},
+    ActionTraits{.name = "draft", .has_value = true, .may_grow = true},
 };
 
 // A write of one key, with its expiry and conditions, as kvd.v1.KeyWrite describes them.
@@ -89,9 +86,8 @@ struct KeyWrite {
   std::optional<bool> if_exists = {};
   IfExpiry if_expiry = IfExpiry::kAny;  // A touch's condition on the key's expiry time.
 
-  // True if the client sent the write as a basic Put, Delete or Increment message, which every
-  // release understands. This affects how the write is encoded, hashed and labeled in metrics, but
-  // not what it does.
+  // True if the client sent the write as a basic Put, Delete or Increment message. This affects
+  // how the write is encoded, hashed and labeled in metrics, but not what it does.
   bool is_plain = false;
 
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }

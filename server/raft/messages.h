@@ -93,7 +93,7 @@ struct Beat {
   // True if `commit` covers every write that was acknowledged before this heartbeat.
   bool current = false;
 
-  // The leader's Replica::NeededAfter(); nullopt: its release does not report that.
+  // The leader's Replica::NeededAfter(), if the beat reports it.
   std::optional<Index> needed_after = {};
 
   friend bool operator==(const Beat&, const Beat&) = default;

@@ -209,10 +209,6 @@ void Replica::SetRoundTrip(Duration round_trip) {
   state_->timer.SetRoundTrip(round_trip);
 }
 
-void Replica::SetFirstEntry(std::string payload) {
-  state_->options.first_entry = std::move(payload);
-}
-
 void Replica::Step(const Message& message, NodeId from, Instant now) {
   state_->timer.Advance(now);
   state_->Step(message, from);

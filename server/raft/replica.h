@@ -187,9 +187,6 @@ class Replica {
   // Sets the longest round-trip time to another member, which is added to future timeouts.
   void SetRoundTrip(Duration round_trip);
 
-  // Replaces Options::first_entry, for later terms.
-  void SetFirstEntry(std::string payload);
-
   // Handles a message from a replica on node `from`, which also gets the reply. Ignores malformed
   // and misaddressed messages, and replies from non-members. Requests from non-members are handled,
   // because the sender may be in a configuration that this replica has not received yet (Ongaro's

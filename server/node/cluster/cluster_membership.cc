@@ -210,7 +210,7 @@ void ClusterMembership::SeekSilent(Instant now) {
 }
 
 void ClusterMembership::CheckPaths(Instant now) {
-  if (!peers_ || now < check_paths_at_ || !context_.topology->Permits(Feature::kPathChecks)) return;
+  if (!peers_ || now < check_paths_at_) return;
   check_paths_at_ = now + std::chrono::milliseconds(200);
   for (const topology::Member& member : context_.topology->members) {
     if (peers_->IsReachable(member.id)) founding_.Seek(member, /*is_large=*/true);

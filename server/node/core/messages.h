@@ -331,8 +331,7 @@ struct Frame {
   topology::Envelope envelope;
 
   // How far the sender's log is durable. The transport sets it when it sends the frame, so it never
-  // decreases and covers all writes that the frame acknowledges. nullopt: the sender's release does
-  // not report it.
+  // decreases and covers all writes that the frame acknowledges. nullopt until then.
   std::optional<storage::LogReach> log = {};
   std::optional<Heartbeat> heartbeat;
   std::vector<GroupMessage> raft;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/features.h"
 #include "common/hash.h"
 #include "server/node/core/operation.h"
 #include "server/node/core/validation.h"
@@ -141,19 +142,13 @@ std::optional<Refusal> UseCut(Scan& scan, std::string_view token) {
   return WrongCutToken(*scan.partition);
 }
 
-// The feature that `query` needs, and what a client calls such scans. Earlier releases would ignore
-// a snapshot or a direction, and return wrong pages.
-std::pair<Feature, std::string_view> FeatureOfScan(const Scan& scan) {
-  const ScanQuery& query = scan.query;
-  if (query.of_snapshot != 0 && query.snapshot) {
-    return {Feature::kPrefixBackups, "backups from a snapshot"};
-  }
-  if (query.of_snapshot != 0) return {Feature::kRanges, "snapshots"};
-  if (scan.wants_stamp) return {Feature::kRanges, "ranges in transactions"};
-  if (query.direction == Direction::kReverse) return {Feature::kReverseScan, "reverse scans"};
-  if (!query.snapshot) return {Feature::kScan, "scans"};
-  if (IsOfParts(query)) return {Feature::kParts, "large collections"};
-  return {query.snapshot->cut != 0 ? Feature::kTransactions : Feature::kReadPartition, "backups"};
+// The refusal of requests that need a feature which the cluster does not permit yet.
+Refusal UntilUpgraded(std::string_view requests, Feature feature) {
+  return {.reason = Reason::kNodeTooOld,
+          .message = fmt::format(
+              "{} are refused until every node runs a release that has them; finish the upgrade",
+              requests),
+          .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
 }
 
 bool Ascend(const std::vector<PartitionId>& partitions) {
@@ -258,13 +253,9 @@ std::string CutToken(PartitionId partition, const ScanSnapshot& cut) {
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  const auto [needed, name] = FeatureOfScan(scan);
-  if (!cluster.Permits(needed)) {
-    return Refusal{
-        .reason = Reason::kNodeTooOld,
-        .message = fmt::format(
-            "{} are refused until every node runs a release that has them; finish the upgrade",
-            name)};
+  if (scan.query.of_snapshot != 0 && scan.query.snapshot &&
+      !cluster.Permits(Feature::kPrefixBackups)) {
+    return UntilUpgraded("backups from a snapshot", Feature::kPrefixBackups);
   }
   if (scan.cluster != 0 && scan.cluster != ClusterHash(cluster.cluster_id))
     return WrongSnapshotToken("snapshot");

@@ -25,7 +25,7 @@ using partition::Attempt;
 // The most items of a batch or a transaction, and the most keys of an atomic read.
 inline constexpr size_t kMaxItems = 1000;
 
-// The same for the Redis port, with Feature::kManyKeys. It leaves room for keys of the port's own
+// The same for the Redis port. It leaves room for keys of the port's own
 // beside the 16,000 of a command.
 inline constexpr size_t kMaxPortItems = 16'384;
 

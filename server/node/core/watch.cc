@@ -10,7 +10,6 @@ bool IsCursorOf(const WatchQuery& query, const WatchCursor& cursor) {
   return cursor.next.empty() || query.range().Contains(cursor.next);
 }
 
-// Does not check the feature level, because the sender may have a newer topology than this node.
 std::optional<Refusal> RefusePoll(const WatchPoll& poll, const topology::Topology& cluster) {
   const auto is_valid = [&](const WatchCursor& cursor) {
     return cursor.partition.value < cluster.partitions() && IsCursorOf(poll.query, cursor) &&

@@ -92,8 +92,6 @@ UnixMillis Expiry::Now(PartitionId partition) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return 0;
   const State& state = found->second;
-  // A time in the log proves that expiry is enabled, even if this node's topology is stale.
-  if (state.time == 0 && !context_.topology->Permits(Feature::kExpiry)) return 0;
   // Add elapsed time to the log's timestamp only if that is from the current term. The previous
   // owner may have added less, so the time would jump, and the TTLs that it set would expire early.
   const bool runs_on = state.term == replicas_->Find(partition)->term();
@@ -187,7 +185,7 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
 void Expiry::AgeClientsOnNewDay(const partition::Applied& applied, UnixMillis before) {
   constexpr UnixMillis kDayMs = partition::Sessions::kDayMs;
   if (before == 0 || before / kDayMs == applied.time / kDayMs) return;
-  if (!context_.topology->Permits(Feature::kClientAgeing) || !replicas_->Owns(applied.partition))
+  if (!replicas_->Owns(applied.partition))
     return;
   const partition::Command command{
       .mutation = {}, .now = applied.time, .phase = partition::AgeClients()};

@@ -9,7 +9,7 @@ namespace kvd::node {
 void CutLinks::OnHeartbeat(NodeId peer, const Heartbeat& heartbeat) {
   if (!context_.shard.is_first() || !heartbeat.shard.is_first()) return;
   const auto before = disagreements_.extract(peer);
-  if (heartbeat.hears.empty()) return;  // kvd's first release does not send `hears`.
+  if (heartbeat.hears.empty()) return;  // A peer that hears nobody is cut off as a whole.
 
   std::vector<NodeId> hears = heartbeat.hears;
   std::ranges::sort(hears);

@@ -62,11 +62,9 @@ void Peers::SetMembers(const topology::Topology& topology, NodeId self, Instant 
     peers_[member.id].name = member.card.name;
     detector_.Add(member.id, now);
   }
-  trusts_mixed_echoes_ = topology.Permits(Feature::kMixedShards);
   pacer_.SetPeers(self, ids(),
                   topology.members.size() > options_.few_members &&
-                      options_.heartbeat_interval <= heartbeat::kMaxPacedInterval &&
-                      topology.Permits(Feature::kHeartbeatPauses));
+                      options_.heartbeat_interval <= heartbeat::kMaxPacedInterval);
 }
 
 void Peers::OnLinkUp(NodeId peer) {
@@ -169,7 +167,8 @@ std::map<NodeId, Duration> Peers::RoundTrips() const {
 }
 
 // Tells the failure detector which peers `reporter` does not hear. `hears` lists the members that
-// it does hear, without itself. An empty list is ignored, because old releases send none.
+// it does hear, without itself. A reporter that hears nobody is ignored, because the fault is
+// probably its own.
 void Peers::Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now) {
   if (hears.empty()) return;
   for (const auto& [id, peer] : peers_) {
@@ -407,13 +406,12 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   if (it == peers_.end()) return;
   const Peer& to = it->second;
   const bool divided_as_here = IsDividedAsHere(to);
-  // Echo nothing to a peer with another shard count that runs kvd's first release (it sends no
-  // `hears`). It would wrongly take this shard's echo as valid for all of its own shards.
+  // A peer with another shard count gets no echo until it has reported that it hears some member.
   if (!divided_as_here && to.hears.empty()) return;
   // Every shard of such a peer gets the echo, so each must have been heard up to its time.
   const uint64_t heard_of_all = divided_as_here ? 0 : LeastOfShards(to.told, &Heartbeat::sent);
   for (const auto& [stamp, arrived] : to.stamps) {
-    if (arrived <= led_since && (divided_as_here || trusts_mixed_echoes_))
+    if (arrived <= led_since)
       heartbeat.settled = stamp;
     if (!divided_as_here && stamp > heard_of_all) continue;
     heartbeat.seen = stamp;
@@ -432,7 +430,7 @@ Instant Peers::SeenBy(NodeId peer) const {
   if (it == peers_.end()) return Instant::min();
   if (!IsDividedAsHere(it->second)) {
     const uint64_t seen = LeastOfShards(it->second.told, &Heartbeat::seen);
-    return seen != 0 && trusts_mixed_echoes_ ? Instant(Duration(seen)) : Instant::min();
+    return seen != 0 ? Instant(Duration(seen)) : Instant::min();
   }
   const auto told = it->second.told.find(shard_.index);
   if (told == it->second.told.end() || told->second.seen == 0) return Instant::min();

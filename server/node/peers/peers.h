@@ -176,7 +176,6 @@ class Peers {
   heartbeat::Lateness lateness_;
   Instant beat_at_;
   Duration beat_delay_{};             // How late IsTimeToBeat() was when it last returned true.
-  bool trusts_mixed_echoes_ = false;  // Feature::kMixedShards is permitted.
 };
 
 }  // namespace kvd::node

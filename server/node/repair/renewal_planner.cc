@@ -101,9 +101,6 @@ std::string RenewalPlanner::ObstacleHere() const {
     return "a replica differs from the others, and a person has to say which is right; "
            "kvctl verify names the next step";
   }
-  if (!topology.Permits(Feature::kReplicaChecks)) {
-    return "nodes of an earlier release cannot verify their replicas; finish the upgrade";
-  }
   return restart_obstacle_;
 }
 

@@ -104,10 +104,7 @@ bool Verifier::Outvote(NodeId node, Comparison& comparison) {
   const PartitionId partition = comparison.order.partition;
   checks_.Send(node, {.kind = CheckOrder::Kind::kOutvoted, .partition = partition});
   if (!comparison.outvoted_at) comparison.outvoted_at = context_.now;
-  // 0.10.0 stores no mark, and only reports the replica as damaged.
-  const bool is_noted =
-      node != context_.self && peers_->SoundnessOf(node, partition) == Soundness::kDamaged;
-  return !is_noted && context_.now < *comparison.outvoted_at + kRepeatVerdictFor;
+  return context_.now < *comparison.outvoted_at + kRepeatVerdictFor;
 }
 
 bool Verifier::Answer(Comparison& comparison) {

@@ -41,11 +41,6 @@ const partition::History& LocalReplica::history() const {
   return history_ ? *history_ : kNone;
 }
 
-void LocalReplica::LogReigns(const std::string& entry) {
-  raft_.SetFirstEntry(entry);
-  if (raft_.role() == raft::Role::kLeader) owed_reign_ = entry;
-}
-
 bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settled, Instant now) {
   raft_.Step(message, peer, now);
   const auto leader = raft_.leader();
@@ -154,11 +149,6 @@ raft::Lag LocalReplica::LagOn(NodeId peer) const {
 }
 
 raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts) {
-  if (!owed_reign_.empty() &&
-      (raft_.role() != raft::Role::kLeader ||
-       std::holds_alternative<raft::Replica::Proposed>(raft_.Propose(owed_reign_)))) {
-    owed_reign_.clear();
-  }
   raft::ReplicaEffects wanted = raft_.TakeEffects();
   if (wanted.election) ++counts.elections.at(static_cast<size_t>(*wanted.election));
   if (wanted.write) {

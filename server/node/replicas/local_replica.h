@@ -68,9 +68,6 @@ class LocalReplica {
   void SetHistory(partition::SharedHistory history) { history_ = std::move(history); }
   [[nodiscard]] const partition::History& history() const;
 
-  // Begins each later term with `entry`. A leader also proposes it, as soon as it can.
-  void LogReigns(const std::string& entry);
-
   // Maps times to log indexes. Installing a snapshot empties it.
   [[nodiscard]] const Timeline& timeline() const { return timeline_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
@@ -213,7 +210,6 @@ class LocalReplica {
   Index applied_;
   Timeline timeline_;
   partition::SharedHistory history_;
-  std::string owed_reign_;  // The entry that this leader has yet to propose; empty: none.
   Size size_;
   uint64_t log_bytes_;
   Index disposable_ = 0;

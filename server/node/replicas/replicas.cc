@@ -13,6 +13,12 @@
 
 namespace kvd::node {
 
+Replicas::Replicas(Options options, NodeId self, uint64_t reign_nonce)
+    : options_(options),
+      self_(self),
+      reign_entry_(partition::EncodeCommand(
+          {.mutation = {}, .phase = partition::BeginReign{reign_nonce}})) {}
+
 // NOLINTNEXTLINE(performance-unnecessary-value-param): try_emplace moves `order`.
 void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Instant now) {
   const PartitionId partition = found.partition;
@@ -39,14 +45,6 @@ void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Ins
   wakes_.emplace(slots_[group].wake_at, partition);
   Touch(slots_[group]);
   key_totals_.reset();
-}
-
-void Replicas::LogReigns(uint64_t nonce) {
-  if (!reign_entry_.empty()) return;
-  reign_entry_ = partition::EncodeCommand({.mutation = {}, .phase = partition::BeginReign{nonce}});
-  for (const auto& [partition, replica] : replicas_) {
-    if (partition != topology::kSystemPartition) Change(partition)->LogReigns(reign_entry_);
-  }
 }
 
 void Replicas::Remove(PartitionId partition) {

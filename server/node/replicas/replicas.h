@@ -42,7 +42,8 @@ class Replicas {
     std::vector<FetchJob> fetches;
   };
 
-  Replicas(Options options, NodeId self) : options_(options), self_(self) {}
+  // The owner of a partition begins each term with a partition::BeginReign of `reign_nonce`.
+  Replicas(Options options, NodeId self, uint64_t reign_nonce);
 
   // Starts a replica. `order`: the partition's desired nodes, in ring order. REQUIRES: `found` has
   // an id and a configuration, and the partition has no local replica yet.
@@ -52,10 +53,6 @@ class Replicas {
   void SetOrder(PartitionId partition, std::vector<NodeId> order);
 
   void ForgetPeer(NodeId peer) { led_.ForgetPeer(peer); }
-
-  // From now on, the owners of partitions begin their terms with a partition::BeginReign of
-  // `nonce`. Present owners log one too. Calling it again is a no-op.
-  void LogReigns(uint64_t nonce);
 
   // Destroys a replica at once. Its pending effects are discarded, and later completions for it are
   // ignored. REQUIRES: the replica exists.
@@ -169,7 +166,7 @@ class Replicas {
 
   const Options options_;
   const NodeId self_;
-  std::string reign_entry_;  // Empty before LogReigns().
+  const std::string reign_entry_;
   std::map<PartitionId, LocalReplica> replicas_;
   std::vector<Slot> slots_;  // The scheduling state of each group, indexed by group id.
   LedGroups led_;

@@ -7,10 +7,8 @@
 #include <utility>
 
 #include "common/bytes.h"
-#include "common/collection_format.h"
 #include "common/key_placement.h"
 #include "common/names.h"
-#include "common/reserved_keys.h"
 #include "server/node/cluster/copy_claim_table.h"
 #include "server/node/cluster/standby_fence.h"
 #include "server/node/core/validation.h"
@@ -154,7 +152,7 @@ std::optional<Refusal> RefuseRead(const AtomicRead& read, const RequestLimits& l
   return std::nullopt;
 }
 
-// The home has checked the limits, and the sender may know of a higher feature level already.
+// The home has checked the limits.
 std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topology& topology) {
   const std::vector<KeyWrite>& items = errand.items.writes;
   const auto is_of_partition = [&](const KeyWrite& item) {
@@ -169,132 +167,6 @@ std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topolo
     return std::nullopt;
   }
   return BadRequest("errand", "a node sent a malformed step of a transaction; not done");
-}
-
-// What a client would call an operation that needs Feature::kTransactions; empty for all others.
-std::string_view NameIfOfTransactions(const Operation& operation) {
-  if (const auto* command = std::get_if<Command>(&operation)) {
-    return command->is_transaction ? "transactions" : "";
-  }
-  if (std::holds_alternative<AtomicRead>(operation)) return "atomic reads";
-  return std::holds_alternative<Cut>(operation) ? "backups of one moment" : "";
-}
-
-Refusal UntilUpgraded(std::string_view name, Feature feature) {
-  return {.reason = Reason::kNodeTooOld,
-          .message = fmt::format("{} are refused until every node runs a release that has "
-                                 "them; finish the upgrade",
-                                 name),
-          .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
-}
-
-bool SetsReplicas(const Administer& asked) {
-  const auto* plan = std::get_if<PlanChange>(&asked.request);
-  const auto* start = std::get_if<StartChange>(&asked.request);
-  return (plan != nullptr && std::holds_alternative<SetReplicas>(plan->change)) ||
-         (start != nullptr && std::holds_alternative<SetReplicas>(start->change));
-}
-
-std::optional<Refusal> RefuseTooNewOfPort(const Operation& operation,
-                                          const topology::Topology& topology) {
-  if (!topology.Permits(Feature::kManyKeys) && CountItems(operation) > kMaxItems) {
-    return UntilUpgraded(fmt::format("commands with more than {} keys", kMaxItems),
-                         Feature::kManyKeys);
-  }
-  const auto writes = WritesOf(operation);
-  if (!topology.Permits(Feature::kPatches) && std::ranges::any_of(writes, &KeyWrite::is_patch)) {
-    return UntilUpgraded("patches", Feature::kPatches);
-  }
-  if (!topology.Permits(Feature::kParts) && (std::holds_alternative<GetParts>(operation) ||
-                                             std::ranges::any_of(writes, &KeyWrite::has_edit))) {
-    return UntilUpgraded("large collections", Feature::kParts);
-  }
-  if (!topology.Permits(Feature::kReplicaCounts) &&
-      std::holds_alternative<CountReplicas>(operation)) {
-    return UntilUpgraded("counts of replicas", Feature::kReplicaCounts);
-  }
-  const auto is_staged = [](const KeyWrite& write) {
-    return write.has_edit() && ValidEditOf(write).is_staged();
-  };
-  if (!topology.Permits(Feature::kStaging) && std::ranges::any_of(writes, is_staged)) {
-    return UntilUpgraded("staged changes of collections", Feature::kStaging);
-  }
-  const auto has_groups = [](const KeyWrite& write) {
-    return collection::HasGroups(write.has_edit() ? ValidEditOf(write).value
-                                                  : std::string_view(write.value));
-  };
-  if (!topology.Permits(Feature::kConsumerGroups) && std::ranges::any_of(writes, has_groups)) {
-    return UntilUpgraded("streams with consumer groups", Feature::kConsumerGroups);
-  }
-  const auto is_large = [](const KeyWrite& write) {
-    return write.has_edit() && collection::HasLargeValues(ValidEditOf(write).value);
-  };
-  if (!topology.Permits(Feature::kLargeValues) && std::ranges::any_of(writes, is_large)) {
-    return UntilUpgraded("large strings and elements", Feature::kLargeValues);
-  }
-  if (!topology.Permits(Feature::kMessages) &&
-      std::ranges::any_of(writes, IsMessageKey, &KeyWrite::key)) {
-    return UntilUpgraded("messages", Feature::kMessages);
-  }
-  return std::nullopt;
-}
-
-std::optional<Refusal> RefuseTooNew(const Operation& operation,
-                                    const topology::Topology& topology) {
-  if (topology.feature_level == kFeatureLevel) return std::nullopt;
-  if (auto refusal = RefuseTooNewOfPort(operation, topology)) return refusal;
-  if (!RangesOf(operation).empty() && !topology.Permits(Feature::kRanges)) {
-    return UntilUpgraded("snapshots and ranges in transactions", Feature::kRanges);
-  }
-  const auto* asked = std::get_if<Administer>(&operation);
-  if (asked != nullptr && SetsReplicas(*asked) && !topology.Permits(Feature::kReplicationJobs)) {
-    return UntilUpgraded("changes of the number of replicas", Feature::kReplicationJobs);
-  }
-  if (asked != nullptr && asked->is_of_standbys() && !topology.Permits(Feature::kStandby)) {
-    return UntilUpgraded("standbys", Feature::kStandby);
-  }
-  if (asked != nullptr && asked->is_of_copies() && !topology.Permits(Feature::kCopyClaims)) {
-    return UntilUpgraded("claims of copies", Feature::kCopyClaims);
-  }
-  if (asked != nullptr && std::holds_alternative<VerifyPartition>(asked->request) &&
-      !topology.Permits(Feature::kReplicaChecks)) {
-    return UntilUpgraded("checks of replicas", Feature::kReplicaChecks);
-  }
-  if (asked != nullptr && std::holds_alternative<SetAccess>(asked->request) &&
-      !topology.Permits(Feature::kAccess)) {
-    return UntilUpgraded("changes of access", Feature::kAccess);
-  }
-  if (asked != nullptr && std::holds_alternative<SetMaintenance>(asked->request) &&
-      !topology.Permits(Feature::kMaintenance)) {
-    return UntilUpgraded("maintenance windows", Feature::kMaintenance);
-  }
-  if (asked != nullptr && std::holds_alternative<SetPreference>(asked->request) &&
-      !topology.Permits(Feature::kOwnerPreference)) {
-    return UntilUpgraded("preferred owners", Feature::kOwnerPreference);
-  }
-  const std::string_view name = NameIfOfTransactions(operation);
-  if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
-    return UntilUpgraded(name, Feature::kTransactions);
-  }
-  for (const KeyWrite& write : WritesOf(operation)) {
-    if (write.traits().computes && !topology.Permits(Feature::kBatchIncrements)) {
-      const auto* command = std::get_if<Command>(&operation);
-      if (command != nullptr && command->mutation.is_batch) {
-        return UntilUpgraded("increments in batches and transactions", Feature::kBatchIncrements);
-      }
-    }
-    const Feature feature = write.traits().feature;
-    if (write.is_plain || topology.Permits(feature)) continue;
-    const auto level = static_cast<uint32_t>(feature);
-    const std::string what = feature == Feature::kExpiry ? "expiry and conditions on values"
-                                                         : fmt::format("{}s", write.traits().name);
-    return Refusal{.reason = Reason::kNodeTooOld,
-                   .message = fmt::format("{} are refused until every node runs a release of "
-                                          "feature level {}; not written: finish the upgrade",
-                                          what, level),
-                   .metadata = {{"expected", fmt::to_string(level)}}};
-  }
-  return std::nullopt;
 }
 
 // Limits the length of names, because they are stored in the topology on every node.
@@ -396,15 +268,6 @@ std::optional<Refusal> Admission::RefuseAll() const {
 
 std::optional<Refusal> Admission::Refuse(const WatchRequest& watch) const {
   if (auto refusal = RefuseAll()) return refusal;
-  if (watch.atomic && !context_.topology->Permits(Feature::kRanges))
-    return UntilUpgraded("atomic watches", Feature::kRanges);
-  if (!context_.topology->Permits(watch.strict ? Feature::kReigns : Feature::kWatch)) {
-    return Refusal{.reason = Reason::kNodeTooOld,
-                   .message = fmt::format(
-                       "{}watches are refused until every node runs a release that has them; "
-                       "finish the upgrade",
-                       watch.strict ? "strict " : "")};
-  }
   const WatchQuery& query = watch.query;
   return query.is_prefix && query.key.empty() ? std::nullopt : RefuseKey(query.key, limits_);
 }
@@ -417,7 +280,6 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
     return RefusePoll(*poll, *context_.topology);
   }
   if (auto refusal = RefuseSizes(operation, is_forward)) return refusal;
-  if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
   // Other errands free keys and memory, so they always pass.
   const bool is_errand = std::holds_alternative<Errand>(operation);
   if (is_errand && WritesOf(operation).empty()) return std::nullopt;

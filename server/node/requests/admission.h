@@ -33,7 +33,7 @@ class Admission {
   [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight,
                                               bool is_forward = false) const;
 
-  // Returns a refusal if the node does not serve, or the cluster has no such watches or keys.
+  // Returns a refusal if the node does not serve, or if the watched key is invalid.
   [[nodiscard]] std::optional<Refusal> Refuse(const WatchRequest& watch) const;
 
   [[nodiscard]] std::optional<Refusal> Refuse(NodeId peer, const Forward& forward,

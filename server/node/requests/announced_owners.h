@@ -28,10 +28,10 @@ class AnnouncedOwners {
   // A withdrawn announcement holds for a moment longer, in which its successor should arrive.
   [[nodiscard]] std::optional<OwnerHint> Of(PartitionId partition) const;
 
-  // False for a node that was not heard yet, or runs a release before 0.12.0.
+  // False for a node that has not announced its partitions since its link came up.
   [[nodiscard]] bool Announces(NodeId peer) const { return announcers_.contains(peer); }
 
-  // The peer may have restarted with another release.
+  // The peer may have restarted, so what it announced before may be incomplete.
   void OnLinkUp(NodeId peer) { announcers_.erase(peer); }
 
  private:

@@ -22,7 +22,7 @@ uint64_t MarkOfCluster(const Uuid& cluster_id) {
 
 uint64_t IssueBase(const Context& context, const Clocks& clocks) {
   const UnixMillis now = clocks.Median().value_or(0);
-  if (now <= kBaseAgeMs || !context.topology->Permits(Feature::kIssuedBase)) return 0;
+  if (now <= kBaseAgeMs) return 0;
   return MarkOfCluster(context.topology->cluster_id) |
          std::min((now - kBaseAgeMs) / kBaseUnitMs, kBaseTimeMask);
 }

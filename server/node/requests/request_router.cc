@@ -98,8 +98,6 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
       base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
     }
   }
-  if (command != nullptr && !context_.topology->Permits(Feature::kReservations))
-    command->reservation = {};
   DemoteToBatch(operation, *context_.topology, request.partition);
   request.operation = std::move(operation);
   Route(requests_.Add(std::move(request)), now);

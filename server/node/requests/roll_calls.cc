@@ -52,7 +52,7 @@ void RollCalls::Begin(std::vector<Verdict>& verdicts) {
   begin_at_ = now + kGatherFor;
   const uint64_t number = std::exchange(next_number_, next_number_ + context_.shard.count);
   Call call{.reads = std::exchange(next_, {}), .due = now, .asks_all = now < ask_all_until_};
-  if (now >= paused_until_ && context_.topology->Permits(Feature::kRollCalls)) Ask(number, call);
+  if (now >= paused_until_) Ask(number, call);
   // Some reads may need no answer.
   call.has_news =
       call.asked.empty() || std::ranges::any_of(call.reads, [this](Ticket read) {

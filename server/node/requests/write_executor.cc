@@ -205,8 +205,7 @@ bool WriteExecutor::Stamp(Ticket ticket, Request& request) {
       return false;
     }
   }
-  const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
-  command.purpose.what = has_purpose ? DigestWithRanges(command) : 0;
+  command.purpose.what = command.id ? DigestWithRanges(command) : 0;
   return true;
 }
 

@@ -8,7 +8,6 @@
 //
 // If a peer has another shard count, all its shards answer. Digests are sums, so their answers add
 // up to one. No such shard can check the question's digest, so each names this node as a witness.
-// Before 0.11.0 they answer without commit indexes.
 //
 // Pure. Threading: confined to the node.
 #pragma once

@@ -7,10 +7,7 @@
 namespace kvd::node {
 
 bool ScanRounds::MayServe(const Scan& scan) const {
-  const topology::Topology& topology = *context_.topology;
-  const bool needs_no_peer = topology.members.size() <= std::min<size_t>(topology.replication, 3);
   return !scan.partition && !scan.stale && scan.query.of_snapshot == 0 &&
-         topology.Permits(needs_no_peer ? Feature::kRollCalls : Feature::kScanRounds) &&
          context_.now >= paused_until_ && stalls_.ReportedCause(context_.now).empty();
 }
 
@@ -59,11 +56,9 @@ void ScanRounds::ReadHere(std::vector<uint64_t> pages, Confirmation confirmed) {
   if (confirmed.has_failed) return Fail(pages);
   std::erase_if(pages, [this](uint64_t page) { return !pages_.contains(page); });
   if (pages.empty()) return;
-  std::vector<Commit>& elsewhere = confirmed.elsewhere;
-  if (!elsewhere.empty() && !context_.topology->Permits(Feature::kScanRounds)) return Fail(pages);
   std::vector<NodeId> fit = peers_->ids();
   std::erase_if(fit, [this](NodeId peer) { return !peers_->MayLead(peer); });
-  auto peers = ChooseReaders(context_, fit, std::move(elsewhere));
+  auto peers = ChooseReaders(context_, fit, std::move(confirmed.elsewhere));
   if (!peers) return Fail(pages);
 
   std::vector<NodeId> readers = {context_.self};

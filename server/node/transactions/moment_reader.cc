@@ -70,10 +70,8 @@ MomentReader::Gathering MomentReader::Plan(const Request& request) {
     for (uint32_t p = 0; p < topology.partitions(); ++p) gathering.parts[PartitionId{p}];
     return gathering;
   }
-  if (topology.Permits(Feature::kReservations)) {
-    gathering.reserves = read->reserves;
-    if (read->reservation.stamp != 0) gathering.age = read->reservation;
-  }
+  gathering.reserves = read->reserves;
+  if (read->reservation.stamp != 0) gathering.age = read->reservation;
   for (size_t i = 0; i < read->keys.size(); ++i) {
     gathering.parts[topology.key_placement().PartitionOf(read->keys[i])].keys.push_back(i);
   }

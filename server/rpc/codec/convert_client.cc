@@ -317,7 +317,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_max_key_bytes(view.max_key_bytes);
   out.set_max_value_bytes(view.max_value_bytes);
   out.set_allows_parts(view.allows_parts);
-  out.set_checks_paths(Includes(view.feature_level, Feature::kPathChecks));
+  out.set_checks_paths(true);
   out.set_preferred_node(view.preference.node);
   out.set_preferred_zone(view.preference.zone);
   for (const Standby& standby : view.standbys) StandbyToMessage(standby, *out.add_standbys());

@@ -27,7 +27,7 @@ void Write(const Incarnation& in, peer_pb::Boot& out) {
 bool Read(const peer_pb::Envelope& in, topology::Envelope& out) {
   out.from_incarnation = Read(in.from_boot());
   out.epoch = Epoch{in.epoch()};
-  out.feature_level = std::max(in.feature_level(), kFirstFeatureLevel);
+  out.feature_level = in.feature_level();
   return ReadUuid(in.cluster_id(), out.cluster_id) && ReadUuid(in.from_uuid(), out.from) &&
          ReadUuid(in.to_uuid(), out.to) && !out.from.is_nil();
 }
@@ -388,7 +388,7 @@ bool Read(const peer_pb::NodeCard& in, topology::NodeCard& out) {
   out.address = in.address();
   out.peer_address = in.peer_address();
   out.zone = in.zone();
-  out.feature_level = std::max(in.feature_level(), kFirstFeatureLevel);
+  out.feature_level = in.feature_level();
   return ReadUuid(in.uuid(), out.uuid) && !out.uuid.is_nil() && !out.name.empty();
 }
 

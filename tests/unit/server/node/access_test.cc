@@ -85,11 +85,5 @@ TEST_F(AccessFenceTest, ANodeConfirmsARevisionOnlyWhenItIsOnItsDisk) {
   world_.PassUntil([&] { return confirmed() == 2; });
 }
 
-TEST(AccessLevelTest, AHalfUpgradedClusterRefusesAChange) {
-  World world(World::Options{.old_nodes = 1});
-  EXPECT_THAT(world.InTime(world.Call(kN1, Administer{SetAccess{1, "p"}, 1})),
-              StartsWith("NODE_TOO_OLD"));
-}
-
 }  // namespace
 }  // namespace kvd::node

@@ -149,14 +149,12 @@ TEST_F(AdministrationTest, AKeyOutlivesChangesOfTheNumberOfReplicasAndThenTwoNod
   EXPECT_THAT(world_.InTime(world_.Get(kN5, key)), StartsWith("found \"v\""));
 }
 
-TEST_F(AdministrationTest, FewerReplicasNeedAllNodesUpAndUpgraded) {
+TEST_F(AdministrationTest, FewerReplicasNeedAllNodesUp) {
   const StartChange start{SetReplicas{1, true}, "me"};
   world_.Pass(1s);
   world_.Kill(kN5);
   world_.Pass(5s);
   EXPECT_THAT(world_.InTime(Ask(kN1, start)), HasSubstr("n5 is silent"));
-  World mixed(World::Options{.old_nodes = 1});
-  EXPECT_THAT(mixed.InTime(mixed.Call(kN1, Administer{start})), HasSubstr("finish the upgrade"));
 }
 
 TEST_F(AdministrationTest, TheClusterSettlesUntilEveryNodeKnowsOfARemoval) {

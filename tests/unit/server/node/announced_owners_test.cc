@@ -79,7 +79,7 @@ TEST_F(AnnouncedOwnersTest, LostAnnouncementsAreRepeated) {
   ExpectOwnersKnownEverywhere();
 }
 
-TEST_F(AnnouncedOwnersTest, AmongEarlierReleasesADeadNodeOwnsNothingAndNoKeyCountsAsLost) {
+TEST_F(AnnouncedOwnersTest, WithoutAnnouncementsADeadNodeOwnsNothingAndNoKeyCountsAsLost) {
   world_.SetFilter([](World::Sent& sent) {
     if (sent.frame.heartbeat) sent.frame.heartbeat->owned.reset();
     return true;

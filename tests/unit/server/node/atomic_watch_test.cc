@@ -270,13 +270,5 @@ TEST_F(AtomicWatchOfDiskTest, WhoCatchesUpFromTheDiskSeesNoPartOfAChange) {
   ExpectWholeChanges(mirror, 30, 200U << 10U);
 }
 
-TEST(AtomicWatchUpgradeTest, ItIsRefusedUntilEveryNodeHoldsRanges) {
-  World world({.nodes = 3, .old_nodes = 1});
-  AtomicMirror mirror(world, kN1, {});
-  (void)mirror.Read();
-  EXPECT_EQ(mirror.end->reason, Reason::kNodeTooOld);
-  EXPECT_THAT(mirror.end->message, ::testing::StartsWith("atomic watches are refused"));
-}
-
 }  // namespace
 }  // namespace kvd::node

@@ -185,14 +185,5 @@ TEST_F(ConfirmationAmongFourTest, ANodeWithoutAReplicaCannotVouch) {
   EXPECT_EQ(roll_calls_, 1);
 }
 
-TEST(ConfirmationUpgradeTest, NodesOfAnEarlierReleaseGetNoRollCalls) {
-  World world(World::Options{.old_nodes = 1});
-  world.SetFilter([](World::Sent& sent) {
-    EXPECT_THAT(sent.frame.roll_calls, IsEmpty());
-    return true;
-  });
-  EXPECT_EQ(world.OutcomeOf(world.Get(kN1, world.KeyOf(kN1))), "absent");
-}
-
 }  // namespace
 }  // namespace kvd::node

@@ -156,12 +156,5 @@ TEST_F(CopyClaimsTest, AMalformedClaimIsRefused) {
   }
 }
 
-TEST(CopyClaimsLevelTest, ClaimsWaitForTheLastNodeOfAnEarlierRelease) {
-  World world({.nodes = 3, .old_nodes = 1});
-  for (const Administer& asked : {Administer{ListCopyClaims{}}, Administer{ClaimCopy{}}}) {
-    EXPECT_THAT(world.InTime(world.Call(kN1, asked)), StartsWith("NODE_TOO_OLD"));
-  }
-}
-
 }  // namespace
 }  // namespace kvd::node

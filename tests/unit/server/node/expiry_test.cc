@@ -263,18 +263,5 @@ TEST_P(WrongClockTest, StopsOnlyTtlsWhileNobodyCanTellWhichIsWrong) {
   ExpectEndAt(world_.now() + 3s);
 }
 
-TEST(ExpiryUpgradeTest, NoTimeIsWrittenUntilEveryNodeCanReadIt) {
-  World world(World::Options{.nodes = 3, .partitions = 4, .old_nodes = 1});
-  const std::string key = world.KeyOf(kN1);
-  EXPECT_THAT(world.InTime(world.Call(kN2, PutFor(key, 1s))), StartsWith("NODE_TOO_OLD"));
-  EXPECT_THAT(world.InTime(world.Put(kN2, key, "v")), StartsWith("written"));
-  const auto applied =
-      world.store(kN1).Applied(world.PartitionOfKey(key), storage::Store::Tier::kLatest);
-  EXPECT_EQ(applied.value().value().time, 0U);
-  world.Upgrade(kN3);
-  world.Pass(30s);
-  EXPECT_THAT(world.InTime(world.Call(kN2, PutFor(key, 1s))), StartsWith("written"));
-}
-
 }  // namespace
 }  // namespace kvd::node

@@ -1,10 +1,12 @@
-// A rolling upgrade: some nodes run the first release, and are upgraded one by one.
+// A rolling upgrade: some nodes run the previous release, and are upgraded one by one.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <chrono>
+#include <variant>
+#include <vector>
 
 #include "tests/unit/server/node/world.h"
 
@@ -34,10 +36,10 @@ class UpgradeTest : public ::testing::Test {
 TEST_F(UpgradeTest, LevelRisesAfterTheLastNodeWasUpgraded) {
   world_.Upgrade(kN2);
   world_.Pass(kLong);
-  EXPECT_TRUE(IsAtLevel(kFirstFeatureLevel));
+  EXPECT_TRUE(IsAtLevel(kLowestLevel));
   world_.Upgrade(kN3);
   (void)world_.PassUntil([this] { return IsAtLevel(kFeatureLevel); });
-  EXPECT_FALSE(world_.at(kN1).topology()->WasFoundedWith(Feature::kDatabases));
+  EXPECT_FALSE(world_.at(kN1).topology()->WasFoundedWith(Feature::kGrantsOnly));
 }
 
 TEST_F(UpgradeTest, NodeThatWentBackIsWaitedFor) {
@@ -46,56 +48,32 @@ TEST_F(UpgradeTest, NodeThatWentBackIsWaitedFor) {
   world_.Downgrade(kN2);
   world_.Upgrade(kN3);
   world_.Pass(kLong);
-  EXPECT_TRUE(IsAtLevel(kFirstFeatureLevel));
+  EXPECT_TRUE(IsAtLevel(kLowestLevel));
 }
 
 TEST_F(UpgradeTest, SilentNodeThatSaidNothingIsWaitedFor) {
   world_.Kill(kN3);
   world_.Upgrade(kN2);
   world_.Pass(kLong);
-  EXPECT_EQ(world_.at(kN1).ViewCluster(world_.now()).feature_level, kFirstFeatureLevel);
+  EXPECT_EQ(world_.at(kN1).ViewCluster(world_.now()).feature_level, kLowestLevel);
   world_.Upgrade(kN3);
   (void)world_.PassUntil([this] { return IsAtLevel(kFeatureLevel); });
 }
 
-// Old nodes could not read what the id was used for. What was recorded then is answered as before.
-TEST_F(UpgradeTest, RequestIdsAreComparedWithTheirPurposeFromTheRiseOn) {
-  const std::string key = world_.KeyOf(kN1);
-  const std::string other = world_.KeyIn(world_.PartitionOfKey(key), 1);
-  const auto increment = [&](NodeId node, const std::string& of, uint64_t sequence) {
-    return world_.InTime(
-        world_.Call(node, node::Command{.id = RequestId{9, sequence, 0, 0},
-                                        .mutation = partition::Increment{.key = of},
-                                        .purpose = {.who = 7}}));
+TEST_F(UpgradeTest, ARequestThatNeedsTheNewLevelIsRefusedUntilTheRise) {
+  const auto read_for_backup = [this] {
+    const CallId taken = world_.Call(kN1, RangeRead{.ranges = std::vector<RangeCheck>(1)});
+    EXPECT_EQ(world_.InTime(taken), "snapshot");
+    const ScanRequest request{.partition = PartitionId{0},
+                              .snapshot = ScanSnapshot{},
+                              .cut = std::get<RangesRead>(world_.ResultOf(taken)).token};
+    return world_.InTime(world_.Call(kN1, std::get<Scan>(MakeScan(request))));
   };
-  EXPECT_EQ(increment(kN1, key, 1), "incremented to 1");
-  EXPECT_EQ(increment(kN2, other, 1), "incremented to 1") << "of the other key";
+  EXPECT_THAT(read_for_backup(), StartsWith("NODE_TOO_OLD: backups from a snapshot are refused"));
   world_.Upgrade(kN2);
   world_.Upgrade(kN3);
   (void)world_.PassUntil([this] { return IsAtLevel(kFeatureLevel) && world_.IsServedAsDesired(); });
-  EXPECT_EQ(increment(kN3, key, 1), "incremented to 1");
-  EXPECT_EQ(increment(kN3, key, 2), "incremented to 2");
-  EXPECT_THAT(increment(kN2, other, 2), StartsWith("REQUEST_ID_REUSED"));
-}
-
-TEST_F(UpgradeTest, RequestsAreForwardedAsOldNodesReadThemUntilTheRise) {
-  const std::string key = world_.KeyOf(kN2);
-  const auto is_as_released = [&] {
-    world_.HoldNetwork();
-    (void)world_.Put(kN1, key, "v");
-    const auto& sent = world_.sent();
-    const auto put = std::ranges::find_if(
-        sent, [](const World::Sent& each) { return !each.frame.forwards.empty(); });
-    const bool as_released = put != sent.end() && put->frame.forwards.front().as_released;
-    EXPECT_NE(put, sent.end());
-    world_.ReleaseNetwork();
-    return as_released;
-  };
-  EXPECT_TRUE(is_as_released());
-  world_.Upgrade(kN2);
-  world_.Upgrade(kN3);
-  (void)world_.PassUntil([this] { return IsAtLevel(kFeatureLevel) && world_.IsServedAsDesired(); });
-  EXPECT_FALSE(is_as_released());
+  EXPECT_THAT(read_for_backup(), StartsWith("page"));
 }
 
 TEST_F(UpgradeTest, FrameFromBeforeTheUpgradeMayArriveAfterTheRise) {

@@ -73,11 +73,6 @@ TEST(HeartbeatPausesTest, MoreNodesDoNotSendMoreFrames) {
   EXPECT_LE(world.CountFramesPerNodeAndSecond(), 55U);
 }
 
-TEST(HeartbeatPausesTest, NoNodePausesWhileAMemberRunsAnEarlierRelease) {
-  IdleWorld world({.nodes = 12, .old_nodes = 1});
-  EXPECT_GE(world.CountFramesPerNodeAndSecond(), 110U);
-}
-
 TEST(HeartbeatPausesTest, AllNodesSuspectAFrozenNodeWithinTheUsualTimeout) {
   IdleWorld world;
   world.Freeze(kOpposite);

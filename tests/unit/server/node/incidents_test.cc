@@ -189,10 +189,5 @@ TEST(PathCheckTest, ManyRequestsShareOneRound) {
   EXPECT_THAT(CheckPathsAt(world, kN1), SizeIs(2));
 }
 
-TEST(PathCheckTest, AClusterWithAnOlderNodeSendsNoLargeHello) {
-  World world(World::Options{.old_nodes = 1});
-  EXPECT_THAT(CheckPathsAt(world, kN1), IsEmpty());
-}
-
 }  // namespace
 }  // namespace kvd::node

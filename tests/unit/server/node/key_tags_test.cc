@@ -30,8 +30,8 @@ TEST(KeyTagsTest, KeysOfOneTagAreWrittenInOneBatchAtAnyNode) {
   }
 }
 
-TEST(KeyTagsTest, ClusterWithAnOldFounderSaysThatItHasNone) {
-  World world(World::Options{.old_nodes = 1});
+TEST(KeyTagsTest, ClusterFoundedWithoutTagsSaysThatItHasNone) {
+  World world(World::Options{.key_tags = false});
   EXPECT_THAT(world.OutcomeOf(world.Call(kN1, BatchOfOneTag())),
               HasSubstr("key tags, which need a cluster that was founded with them"));
 }

@@ -48,12 +48,9 @@ TEST_F(MaintenanceTest, OneWrongClockDoesNotEndItButTheOperatorDoes) {
   EXPECT_EQ(View().nodes[2].maintenance_left, 0s);
 }
 
-TEST_F(MaintenanceTest, ItNeedsAMemberABoundedTimeAndAnUpgradedCluster) {
+TEST_F(MaintenanceTest, ItNeedsAMemberAndABoundedTime) {
   EXPECT_THAT(Set("n9", 1h), ::testing::StartsWith("NOT_FOUND"));
   EXPECT_THAT(Set("n1", 24h * 31), ::testing::HasSubstr("at most 30 days"));
-  World mixed(World::Options{.old_nodes = 1});
-  EXPECT_THAT(mixed.InTime(mixed.Call(kN1, Administer{SetMaintenance{"n1", 1h}})),
-              ::testing::StartsWith("NODE_TOO_OLD"));
 }
 
 }  // namespace

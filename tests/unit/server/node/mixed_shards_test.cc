@@ -231,14 +231,6 @@ TEST_F(MixedShardsTest, ReadIndexesCountOnlyIfEveryShardOfAWitnessFollows) {
   });
 }
 
-TEST_F(MixedShardsTest, TheOwnersServeIfAPeerAnswersLikeAnEarlierRelease) {
-  Start({1, 2, 3});
-  ExpectOwnersToServeIf([](RollCall& answer) {
-    answer.commits.clear();
-    answer.witnesses.clear();
-  });
-}
-
 TEST_F(MixedShardsTest, FollowersServeStaleReadsAndKnowTheirAge) {
   Start({1, 2, 3});
   for (const auto& [id, shards] : nodes_) {

@@ -109,7 +109,6 @@ TEST_F(PeerIncarnationsTest, ACopyOfARunningDiskIsRefusedAndTheOriginalGoesOn) {
   EXPECT_EQ(StateOfN3(), NodeState::kUp);
 }
 
-// As a node does that goes back to an earlier release.
 TEST_F(PeerIncarnationsTest, WhoSaysNothingOfItsLogIsJudgedByItsIncarnations) {
   PutSome();
   world_.SetFilter([](World::Sent& sent) {

@@ -134,7 +134,7 @@ TEST_F(PeersTest, AnswersTellHowFarAPeerIs) {
                    .seen_ago = held},
          At(ms));
   };
-  answer_after(1000, 700, std::nullopt);  // Of a release that does not say it.
+  answer_after(1000, 700, std::nullopt);  // The peer does not say how long it held the echo.
   EXPECT_THAT(peers_.RoundTrips(), IsEmpty());
   answer_after(1100, 700, 95ms);
   EXPECT_THAT(peers_.RoundTrips(), ElementsAre(std::pair(kN2, Duration(300ms))));
@@ -159,7 +159,7 @@ TEST_F(PeersTest, EchoesBetweenNodesOfDifferentSizesWaitForTheSlowestShard) {
   EXPECT_EQ(peers_.SeenBy(kN2), Instant::min());
   EXPECT_EQ(echo_after(1, 88, {kSelf}), 77U);
   EXPECT_EQ(peers_.SeenBy(kN2), Instant(Duration(77)));
-  EXPECT_EQ(echo_after(0, 99, {}), 0U) << "the first release, which tells nobody whom it hears";
+  EXPECT_EQ(echo_after(0, 99, {}), 0U) << "the peer hears nobody";
 }
 
 TEST_F(PeersTest, NoStampOfOursTellsNothing) {

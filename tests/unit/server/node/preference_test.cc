@@ -99,7 +99,7 @@ TEST_F(PreferenceTest, APartitionWithoutAReplicaThereKeepsItsOwner) {
   }
 }
 
-TEST_F(PreferenceTest, ItNeedsOneKnownNameAndAnUpgradedCluster) {
+TEST_F(PreferenceTest, ItNeedsOneKnownName) {
   using ::testing::StartsWith;
   EXPECT_THAT(PreferIn(world_, {{.node = "n9"}}), StartsWith("NOT_FOUND"));
   EXPECT_THAT(PreferIn(world_, {{.zone = "mars"}}), ::testing::HasSubstr("its zones are"));
@@ -108,8 +108,6 @@ TEST_F(PreferenceTest, ItNeedsOneKnownNameAndAnUpgradedCluster) {
               StartsWith("written"));
   world_.Pass(3s);
   EXPECT_TRUE(world_.IsServedAsDesired());
-  World mixed(World::Options{.old_nodes = 1});
-  EXPECT_THAT(PreferIn(mixed, {{.node = "n1"}}), StartsWith("NODE_TOO_OLD"));
 }
 
 }  // namespace

@@ -95,20 +95,5 @@ TEST_F(ReadPartitionTest, ADamagedTokenIsRefusedAndNoneFitsAPlainScan) {
   EXPECT_TRUE(is_refused({.after = token, .partition = partition_}));
 }
 
-TEST_F(ReadPartitionTest, TheFeatureLevelOfScansIsNotEnough) {
-  topology::Topology cluster;
-  cluster.feature_level = 3;
-  cluster.ring.resize(partition_.value + 1);
-  EXPECT_FALSE(RefuseScan(std::get<Scan>(MakeScan({.partition = partition_})), cluster));
-  EXPECT_EQ(RefuseScan(std::get<Scan>(MakeScan(After(""))), cluster).value().reason,
-            Reason::kNodeTooOld);
-}
-
-TEST_F(ReadPartitionTest, ItWaitsForTheLastNodeOfAnUpgrade) {
-  World mixed(World::Options{.old_nodes = 1});
-  EXPECT_THAT(mixed.OutcomeOf(mixed.Call(kN1, std::get<Scan>(MakeScan(After(""))))),
-              StartsWith("NODE_TOO_OLD: backups are refused"));
-}
-
 }  // namespace
 }  // namespace kvd::node

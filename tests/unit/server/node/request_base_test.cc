@@ -98,12 +98,6 @@ TEST_F(RequestBaseTest, ItSaysNothingToAnotherCluster) {
   EXPECT_EQ(TimeOfBase(BaseFrom(kN1), topology::UuidOf(0xdd)), 0U);
 }
 
-TEST(RequestBaseUpgradeTest, NoneIsIssuedBeforeEveryNodeCanReadIt) {
-  World world(World::Options{.old_nodes = 1});
-  world.Pass(2s);
-  EXPECT_EQ(world.at(kN1).ViewCluster(world.now()).base, 0U);
-}
-
 TEST(TimelineTest, ALandmarkIsOlderThanTheBasesInUseAlsoInAnIdlePartition) {
   Timeline timeline;
   for (const Index second : {1, 20, 30}) timeline.Add({second, second * 1000});

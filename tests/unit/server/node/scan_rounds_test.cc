@@ -157,7 +157,7 @@ TEST_F(ScanRoundsTest, TwoNodesOfThreeAreEnough) {
   EXPECT_EQ(Forwards(), before);
 }
 
-TEST_F(ScanRoundsTest, AQuestionOfAnEarlierReleaseNamesNoWitnessesAndIsAnswered) {
+TEST_F(ScanRoundsTest, AQuestionThatNamesNoWitnessesIsAnswered) {
   ExpectWritten(world_.Put(kN1, a_, "1"));
   world_.SetFilter([](World::Sent& sent) {
     for (RollCall& message : sent.frame.roll_calls) message.witnesses.clear();

@@ -62,20 +62,6 @@ TEST(ScanRequestTest, ATokenOfAnEarlierReleaseStaysValid) {
   EXPECT_EQ(ScanOf({.prefix = "k", .after = token}).query.range, (KeyRange{"kb", "l"}));
 }
 
-TEST(ScanUpgradeTest, ReverseScansNeedALaterLevelThanOthers) {
-  topology::Topology cluster;
-  cluster.feature_level = static_cast<uint32_t>(Feature::kReverseScan) - 1;
-  EXPECT_FALSE(RefuseScan(ScanOf(), cluster));
-  EXPECT_EQ(RefuseScan(ScanOf({.direction = Direction::kReverse}), cluster).value().reason,
-            Reason::kNodeTooOld);
-}
-
-TEST(ScanUpgradeTest, ScansWaitForTheLastNode) {
-  World world(World::Options{.old_nodes = 1});
-  EXPECT_THAT(world.OutcomeOf(world.Call(kN1, ScanOf())),
-              StartsWith("NODE_TOO_OLD: scans are refused until every node runs"));
-}
-
 TEST(ScanMemoryTest, ManyShortScansRunAtOnce) {
   World world(3);
   world.HoldApplier(kN1);

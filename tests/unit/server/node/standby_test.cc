@@ -161,14 +161,12 @@ TEST_F(StandbyTest, ItAndItsProgressOutliveRestartsAndTheCopy) {
   EXPECT_EQ(ProgressAfter(std::nullopt), "written 5");
 }
 
-TEST_F(StandbyTest, ItNeedsACopyASourceAShortPrefixAndAnUpgradedCluster) {
+TEST_F(StandbyTest, ItNeedsACopyASourceAndAShortPrefix) {
   for (const Standby& bad :
        {Standby{"", 0, Uuid{{1}}}, Standby{"", 1}, Standby{std::string(1025, 'p'), 1, Uuid{{1}}}}) {
     const CallId call = world_.Call(kN1, Administer{SetStandby{bad}});
     EXPECT_THAT(world_.InTime(call), StartsWith("BAD_REQUEST"));
   }
-  World mixed(World::Options{.old_nodes = 1});
-  EXPECT_THAT(mixed.InTime(mixed.Call(kN1, SetOfAllKeys(false))), StartsWith("NODE_TOO_OLD"));
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ std::string NodesWithOtherAccess(World& world, NodeId by) {
 }
 
 TEST(ViewTest, NodesWhoseRulesOrUsersAreOutnumberedDifferUntilTheyAreDown) {
-  World world(5);  // n5 reports nothing, like an earlier release. n4 has no port for Redis clients.
+  World world(5);  // n5 reports nothing. n4 has no port for Redis clients.
   for (const NodeId node : {kN1, kN2, kN3}) world.at(node).SetConfigured({70, 80});
   world.at(kN4).SetConfigured({70});
   EXPECT_EQ(NodesWithOtherAccess(world, kN1), "");

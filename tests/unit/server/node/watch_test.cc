@@ -472,27 +472,6 @@ TEST_F(WatchLimitsTest, WhoHoldsLargeValuesUnreadIsEndedSoThatOthersGetThem) {
   EXPECT_THAT(large.Read(), SizeIs(1));
 }
 
-TEST(WatchUpgradeTest, WatchesAreRefusedUntilEveryNodeHasThem) {
-  World world({.nodes = 3, .old_nodes = 1});
-  WatchClient watch(world, kN1, {.query = {"a"}});
-  (void)watch.Read();
-  EXPECT_EQ(watch.end->end->reason, Reason::kNodeTooOld);
-  EXPECT_THAT(watch.end->end->message, StartsWith("watches are refused until every node"));
-}
-
-TEST(WatchUpgradeTest, EveryOwnerLogsAReignWhenTheLevelRises) {
-  World world({.nodes = 3, .old_nodes = 1});
-  const auto count_reigns = [&] {
-    return std::ranges::count_if(world.at(kN1).replicas()->all(), [](const auto& each) {
-      return each.second.history().At(each.second.applied()).nonce != 0;
-    });
-  };
-  world.Pass(1s);
-  EXPECT_EQ(count_reigns(), 0);
-  world.Upgrade(kN3);
-  (void)world.PassUntil([&] { return count_reigns() == 16; }, 9s);
-}
-
 TEST_F(WatchTest, OnlyAWatchOfMessagesSeesThem) {
   const std::string prefix(kMessagePrefix);
   Set(prefix + "1", "a");

@@ -26,7 +26,7 @@ topology::ClusterTerms TermsFor(const World::Options& options) {
 std::vector<topology::NodeCard> CardsFor(const World::Options& options) {
   std::vector<topology::NodeCard> cards = topology::CardsOf(options.nodes);
   for (size_t i = options.nodes - options.old_nodes; i < cards.size(); ++i) {
-    cards[i].feature_level = kFirstFeatureLevel;
+    cards[i].feature_level = kLowestLevel;
   }
   for (topology::NodeCard& card : cards) {
     if (!options.has_zones) card.zone.clear();
@@ -103,6 +103,7 @@ World::World(const Options& options)
     : options_(options),
       terms_(TermsFor(options)),
       topology_(topology::FoundTopology(topology::UuidOf(0xcc), terms_, CardsFor(options))) {
+  topology_.key_tags = options.key_tags;
   for (uint8_t n = 0; n < options.old_nodes; ++n)
     old_.insert(topology_.members[options.nodes - 1U - n].id);
   for (const auto& member : topology_.members) Start(member.id);
@@ -129,7 +130,7 @@ Node::Options World::OptionsOf(NodeId node) const {
   options.system.removal.remove_after = options_.remove_after;
   const topology::Member& self = *topology_.Find(node);
   options.founding.self = self.card;
-  options.founding.self.feature_level = old_.contains(node) ? kFirstFeatureLevel : kFeatureLevel;
+  options.founding.self.feature_level = old_.contains(node) ? kLowestLevel : kFeatureLevel;
   options.founding.max_feature_level = max_feature_level_;
   options.founding.terms = terms_;
   options.founding.binding = {topology_.cluster_id, topology_.members.front().card.uuid};

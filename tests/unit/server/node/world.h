@@ -62,13 +62,14 @@ class World {
     RequestLimits limits = {};
     bool reconciles = false;  // Tests say themselves what moves.
     Duration remove_after = std::chrono::minutes(5);
-    uint8_t old_nodes = 0;  // The last ones run the first release, until Upgrade().
+    uint8_t old_nodes = 0;  // The last ones run the previous release, until Upgrade().
     Index first_index = 0;
     uint64_t recent_event_bytes = 32U << 20U;
     bool linked = true;  // False: it begins before any node has heard another.
     uint64_t log_budget = 0;
     uint64_t transfer_bytes_per_second = 16U << 20U;
     bool has_zones = true;  // Each node is alone in a zone, and so is never removed automatically.
+    bool key_tags = true;  // False in a cluster that was founded below feature level 3.
   };
 
   explicit World(const Options& options);

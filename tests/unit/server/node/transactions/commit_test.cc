@@ -133,23 +133,6 @@ TEST_F(CommitTest, TooManyKeysOrBytesAndAKeyTwiceAreRefused) {
   ExpectWritten(Transact(many));
 }
 
-class HalfUpgradedCommitTest : public Transacting {
- protected:
-  HalfUpgradedCommitTest() : Transacting({.old_nodes = 1}) {}
-};
-
-TEST_F(HalfUpgradedCommitTest, AllIsRefusedUntilTheLastNodeIsUpgraded) {
-  const std::vector<KeyWrite> items = {Put{a_, "1"}, Put{b_, "1"}};
-  for (const CallId call :
-       {Transact(items, std::nullopt, kN1), ReadBoth(kN1), world_.Call(kN1, Cut{})}) {
-    EXPECT_THAT(world_.InTime(call), StartsWith("NODE_TOO_OLD"));
-  }
-  world_.Upgrade(kN3);
-  (void)world_.PassUntil(
-      [this] { return world_.at(kN3).ViewCluster(world_.now()).feature_level == kFeatureLevel; });
-  ExpectWritten(Transact(items));
-}
-
 // Of five nodes, n4 and n5 die. `lost_`, which one of them owns, is then a key without a majority.
 // `kept_` and `far_` are in two partitions that keep majority and owner.
 class NoMajorityCommitTest : public Transacting {

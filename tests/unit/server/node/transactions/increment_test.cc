@@ -54,11 +54,5 @@ TEST_F(IncrementItemTest, TheKeyKeepsItsExpiryTime) {
   EXPECT_EQ(world_.InTime(ReadBoth()), "values 1 -");
 }
 
-TEST_F(IncrementItemTest, AHalfUpgradedClusterRefusesIt) {
-  World old({.old_nodes = 1});
-  EXPECT_THAT(old.InTime(old.Call(kN1, Command{.mutation = Mutation(std::vector{Add(a_, 1)})})),
-              HasSubstr("NODE_TOO_OLD: increments in batches"));
-}
-
 }  // namespace
 }  // namespace kvd::node

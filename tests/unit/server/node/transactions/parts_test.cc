@@ -152,17 +152,5 @@ TEST_F(KeyWithPartsTest, ItCanStillChangeWhereNoKeyMayGetParts) {
   EXPECT_THAT(Write(Pop()), StartsWith("written"));
 }
 
-TEST_F(KeyWithPartsTest, AnUpgradedClusterHasNoneUntilItsOperatorAllowsThem) {
-  World old({.old_nodes = 1});
-  const auto create = [&] { return old.InTime(old.Call(kN1, Command{.mutation = Create(a_)})); };
-  EXPECT_THAT(create(), StartsWith("NODE_TOO_OLD: large collections"));
-  old.Upgrade(kN3);
-  old.PassUntil([&] { return old.at(kN1).topology()->Permits(Feature::kParts); });
-  EXPECT_THAT(create(), HasSubstr("limits.large_collections"));
-  EXPECT_FALSE(old.at(kN1).ViewCluster(old.now()).allows_parts);
-  old.at(kN1).SetLimits({.large_collections = true});
-  EXPECT_THAT(create(), StartsWith("written"));
-}
-
 }  // namespace
 }  // namespace kvd::node

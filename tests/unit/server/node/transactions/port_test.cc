@@ -215,14 +215,5 @@ TEST_F(ForPortTest, ScansCountsAndBackupsSkipMessages) {
   }
 }
 
-TEST_F(ForPortTest, AHalfUpgradedClusterRefusesWhatIsNew) {
-  World old({.old_nodes = 1});
-  const auto ask = [&](const Operation& operation) { return old.InTime(old.Call(kN1, operation)); };
-  EXPECT_THAT(ask(Command{.mutation = PatchOf(a_, 1, 1, 1, "")}),
-              StartsWith("NODE_TOO_OLD: patches"));
-  EXPECT_THAT(ask(Command{.mutation = Set(message_, "")}), StartsWith("NODE_TOO_OLD: messages"));
-  EXPECT_THAT(ask(ReadOfMany(1001)), StartsWith("NODE_TOO_OLD: commands with more than 1000 keys"));
-}
-
 }  // namespace
 }  // namespace kvd::node

@@ -210,23 +210,5 @@ TEST_F(RangeSnapshotTest, ANodeThatIsCutOffGivesNone) {
   EXPECT_THAT(world_.InTime(AskForSnapshot({"r/"}, kN1)), StartsWith("NO_MAJORITY"));
 }
 
-TEST(RangesBeforeTheUpgradeTest, AllOfThemAreRefused) {
-  World world(World::Options{.partitions = 2, .old_nodes = 1});
-  const uint32_t level = static_cast<uint32_t>(Feature::kRanges) - 1;
-  world.SetMaxFeatureLevel(level);
-  world.Upgrade(kN3);
-  world.Pass(20s);
-  ASSERT_EQ(world.at(kN1).ViewCluster(world.now()).feature_level, level);
-  const std::vector<RangeCheck> all(1);
-  const std::string token = EncodeSnapshotToken({1, 1, {KeyRange()}});
-  for (const Operation& operation : std::vector<Operation>{
-           RangeRead{.ranges = all}, RangeRead{HoldPurpose::kCheck, all},
-           Command{.mutation = Batch{{Put{"k", "v"}}}, .is_transaction = true, .ranges = all},
-           std::get<Scan>(MakeScan({.snapshot_token = token})),
-           std::get<Scan>(MakeScan({.wants_stamp = true}))}) {
-    EXPECT_THAT(world.InTime(world.Call(kN1, operation)), StartsWith("NODE_TOO_OLD"));
-  }
-}
-
 }  // namespace
 }  // namespace kvd::node
