@@ -103,14 +103,12 @@ void FavourBank(Swarm& swarm) {
 }
 
 // These are not drawn with the rest, which is as it was before there were any: so that seeds stay.
-// The first release answers a request id without a look at what it comes with.
 Swarm SwarmFor(const RunOptions& options, Random& random) {
   Swarm swarm = DrawSwarm(random, {.seed = options.seed,
                                    .nemesis = options.nemesis,
                                    .fault = FaultFor(options),
                                    .is_long = options.is_long,
                                    .spares_data = options.sabotage != Sabotage::kNone});
-  const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = options.seed % 8 == 0 ? 8 : 3;
   if (options.max_shards != 0) swarm.max_shards = options.max_shards;
   // A sabotage gets only the features that it needs, which keeps the search for its seed short.
@@ -138,12 +136,11 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
     swarm.stalls_transactions = options.seed % 8 < 4;
   }
-  swarm.begins_old = (options.seed % 5 == 1 && !breaks_transactions && !breaks_ranges) || forgets;
-  if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
-  if (swarm.is_aged()) swarm.reused_ppm = 0;  // A forgotten id may be used again.
+  swarm.begins_old = options.seed % 5 == 1;
+  swarm.reused_ppm = swarm.is_aged() ? 0 : 100'000;  // A forgotten id may be used again.
   if (HasRedis(options)) {
-    // These actors expect only their own keys, and the first release has no Redis port.
-    swarm.watches = swarm.transacts = swarm.has_parts = swarm.begins_old = false;
+    // These actors expect only their own keys.
+    swarm.watches = swarm.transacts = swarm.has_parts = false;
     swarm.bank_operations = 0;
     // A put-back is tried until it succeeds, so its draft must outlast a slow write.
     if (swarm.stages_parts) swarm.draft_ms = std::max<uint64_t>(swarm.draft_ms, 1600);

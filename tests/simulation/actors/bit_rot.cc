@@ -14,7 +14,7 @@
 namespace kvd::simulation {
 
 bool BitRot::strikes() const {
-  return around_.swarm.damage.strikes() && around_.ledger.Permits(Feature::kReplicaChecks);
+  return around_.swarm.damage.strikes() && around_.ledger.is_founded();
 }
 
 std::vector<PartitionId> BitRot::Groups() const {

@@ -54,9 +54,9 @@ std::string KeyName(const Swarm& swarm, char kind, uint32_t number) {
   return fmt::format("{}{}", kind, number);
 }
 
-// Another key of the same partition. A cluster with old founders may have no key tags.
+// Another key of the same partition.
 std::string SiblingOf(const Swarm& swarm, const std::string& key) {
-  const KeyPlacement placement{.partitions = swarm.partitions, .tags = !swarm.begins_old};
+  const KeyPlacement placement{.partitions = swarm.partitions, .tags = true};
   for (uint32_t i = 0;; ++i) {
     std::string candidate = fmt::format("{}.{}", key, i);
     if (placement.PartitionOf(candidate) == placement.PartitionOf(key)) return candidate;
@@ -86,7 +86,7 @@ struct Clients::Asked {
   bool persistent = false;
   bool waits_once = false;  // For as long as an overloaded node asks.
   bool reuses = false;      // The id of the operation before.
-  bool is_over = false;     // It would be refused again: its id is taken, or the nodes are too old.
+  bool is_over = false;     // It would be refused again: its id is taken, or its base is too old.
   uint32_t attempt = 0;
   bool maybe_applied = false;
   bool ended = false;
@@ -167,9 +167,7 @@ node::Operation Clients::DrawConditional(const Client& client, const std::string
 node::Operation Clients::DrawOperation(Client& client) {
   Random& random = around_.world.random();
   const bool stale = random.Chance(around_.swarm.stale_ppm);
-  // Old nodes refuse them, and a few tries show that.
-  const uint32_t expiring_ppm =
-      around_.swarm.expiring_ppm / (around_.ledger.Permits(Feature::kExpiry) ? 1 : 10);
+  const uint32_t expiring_ppm = around_.swarm.expiring_ppm;
   if (expiring_ppm != 0 && random.Chance(expiring_ppm)) return expiring_.Draw(stale);
   if (random.Chance(300'000)) {
     const std::string& key = counters_[random.Below(counters_.size())];
@@ -323,15 +321,13 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
       (refusal->reason == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
       refusal->reason == Reason::kInternal || refusal->reason == Reason::kStaleRequest ||
       (refusal->reason == Reason::kBaseTooOld && !may_forget) ||
-      refusal->reason == Reason::kBadRequest ||
-      (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
+      refusal->reason == Reason::kBadRequest || refusal->reason == Reason::kNodeTooOld ||
       (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
   if (absurd) {
     around_.world.Fail(FailureKind::kWrong,
                        Describe(history_[asked->first]) + ": " + refusal->message);
   }
   asked->is_over = refusal->reason == Reason::kRequestIdReused ||
-                   refusal->reason == Reason::kNodeTooOld ||
                    (refusal->reason == Reason::kBaseTooOld && !TakeNamedBase(*asked, *refusal));
   Refused(asked, attempt, refusal->reason == Reason::kOutcomeUnknown);
 }

@@ -294,7 +294,7 @@ void Editors::Judge(const Reading& reading, const node::ScanPage& last) {
 }
 
 void Editors::Finish() {
-  if (!around_.swarm.has_parts || !around_.ledger.Permits(Feature::kParts)) return;
+  if (!around_.swarm.has_parts) return;
   calls_.BePatient();
   World& world = around_.world;
   const Duration deadline = world.now() + std::chrono::minutes(1);

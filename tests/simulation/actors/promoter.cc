@@ -35,7 +35,7 @@ Promoter::Promoter(const Surroundings& around, const Machines& machines, uint64_
 void Promoter::Run(const std::function<void()>& recover) {
   const bool is_wanted = around_.sabotage == Sabotage::kCopyLacksId ||
                          (around_.sabotage == Sabotage::kNone && random_.Below(3) == 0);
-  if (!is_wanted || around_.world.failure() || !around_.ledger.Permits(Feature::kStandby)) return;
+  if (!is_wanted || around_.world.failure()) return;
   BeginStandby();
   if (around_.world.failure()) return;
   PromoteUnderFault();

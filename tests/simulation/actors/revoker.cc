@@ -37,7 +37,7 @@ Revoker::Revoker(const Surroundings& around, const Machines& machines, uint64_t 
 void Revoker::Run(const std::function<void()>& recover) {
   const bool is_wanted = around_.sabotage == Sabotage::kForwardsLackRevision ||
                          (around_.sabotage == Sabotage::kNone && random_.Below(3) == 0);
-  if (!is_wanted || around_.world.failure() || !around_.ledger.Permits(Feature::kAccess)) return;
+  if (!is_wanted || around_.world.failure()) return;
   if (!CanSpareANode()) return;
   TakeAway();
   Revoke();

@@ -217,8 +217,6 @@ void Scanner::Mirror() {
     if (walk->is_waiting) world.Fail(FailureKind::kNoProgress, "a scan is not answered");
   }
   if (!walk->refusal) return;
-  // Some founders may never have been upgraded.
-  if (around_.swarm.begins_old && walk->refusal->reason == Reason::kNodeTooOld) return;
   world.Fail(FailureKind::kNoProgress,
              "after healing a scan is refused: " + walk->refusal->message);
 }

@@ -32,8 +32,7 @@ TimeTravel::TimeTravel(const Surroundings& around, Machines& machines, uint64_t 
 
 void TimeTravel::Run() {
   World& world = around_.world;
-  if (!around_.swarm.watches || world.failure() || !around_.ledger.Permits(Feature::kReigns))
-    return;
+  if (!around_.swarm.watches || world.failure()) return;
   for (const auto& machine : machines_) {
     if (machine->runs()) running_.push_back(machine.get());
   }

@@ -88,7 +88,7 @@ void TransactionCalls::Judge(const Refusal& refusal) {
   if (why == Reason::kInternal || why == Reason::kBadRequest || why == Reason::kNotOwner ||
       (why == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
       why == Reason::kRequestIdReused || why == Reason::kStaleRequest ||
-      (why == Reason::kNodeTooOld && !around_.swarm.begins_old)) {
+      why == Reason::kNodeTooOld) {
     around_.world.Fail(FailureKind::kWrong, "a transaction is refused: " + refusal.message);
   }
   // However patient its client is, a reservation waits only for a few lapses.
@@ -132,14 +132,13 @@ void TransactionCalls::Repeat(const node::Command& command, uint32_t tries,
   });
 }
 
-// Some founders may never have been upgraded.
 void TransactionCalls::Persist(const std::function<void(const Then&)>& ask) {
   ++persisting_;
   ask([this, ask](bool has_worked) {
     const Duration pause = around_.world.Between(Duration::zero(), std::chrono::milliseconds(200));
     around_.world.After(pause, [this, ask, has_worked] {
       --persisting_;
-      if (!has_worked && last_refusal_.reason != Reason::kNodeTooOld) Persist(ask);
+      if (!has_worked) Persist(ask);
     });
   });
 }

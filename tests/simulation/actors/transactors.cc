@@ -365,9 +365,8 @@ bool Transactors::Finish() {
     KeepAccountsBusy();
     calls_.Persist([this](const Then& then) {
       Transfer(/*reserves=*/true, [this, then](bool has_worked) {
-        const bool is_over = has_worked || calls_.last_refusal().reason == Reason::kNodeTooOld;
-        if (is_over) --unfinished_transfers_;
-        then(is_over);
+        if (has_worked) --unfinished_transfers_;
+        then(has_worked);
       });
     });
   }

@@ -166,14 +166,9 @@ void Watchers::Finish() {
     Call(client);
     const Duration deadline = world.now() + std::chrono::seconds(60);
     client.refusal.clear();
-    // Some founders may never have been upgraded.
-    const auto is_done = [&] {
-      return client.has_caught_up ||
-             (around_.swarm.begins_old && client.refusal.ends_with("the upgrade"));
-    };
-    while (!world.failure() && !is_done() && world.now() < deadline && world.Step()) {
+    while (!world.failure() && !client.has_caught_up && world.now() < deadline && world.Step()) {
     }
-    if (!is_done()) {
+    if (!client.has_caught_up) {
       world.Fail(FailureKind::kNoProgress,
                  "after healing a watch does not catch up: " + client.refusal);
     }

@@ -1,8 +1,11 @@
 #include "tests/simulation/machine/applier.h"
 
 #include <iterator>
+#include <span>
+#include <vector>
 
 #include "server/driver/reads.h"
+#include "server/partition/command.h"
 
 namespace kvd::simulation {
 namespace {
@@ -33,6 +36,21 @@ std::string WithoutNewest(const std::string& bytes, partition::ChunkContents::En
     chunk->end->value_bytes -= lacking.value_bytes;
   }
   return partition::EncodeChunk(*chunk);
+}
+
+// The jobs with the same digest in every write, so that no reuse of a request id is noticed.
+std::vector<partition::ApplyJob> WithOnePurpose(std::span<const partition::ApplyJob> jobs) {
+  std::vector<partition::ApplyJob> changed(jobs.begin(), jobs.end());
+  for (partition::ApplyJob& job : changed) {
+    for (storage::LogEntry& entry : job.entries) {
+      if (entry.kind != storage::EntryKind::kCommand) continue;
+      auto command = partition::DecodeCommand(entry.payload);
+      if (!command.ok() || command->purpose.what == 0) continue;
+      command->purpose.what = 1;
+      entry.payload = partition::EncodeCommand(*command);
+    }
+  }
+  return changed;
 }
 
 }  // namespace
@@ -161,7 +179,9 @@ StatusOr<Applier::Done> Applier::WorkOff(node::DiskJobs jobs) {
 
 StatusOr<std::vector<partition::Applied>> Applier::Apply(
     std::span<const partition::ApplyJob> jobs) {
-  KVD_ASSIGN_OR_RETURN(auto applied, DiskWorker::Apply(jobs));
+  const bool forgets = around_.sabotage == Sabotage::kForgetPurposes;
+  KVD_ASSIGN_OR_RETURN(auto applied,
+                       forgets ? DiskWorker::Apply(WithOnePurpose(jobs)) : DiskWorker::Apply(jobs));
   std::map<PartitionId, partition::ApplyJob> merged;
   for (const partition::ApplyJob& job : jobs) {
     auto& all = merged[job.partition];

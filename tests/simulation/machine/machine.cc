@@ -27,10 +27,7 @@ void Machine::Start() {
   if (MayPassForOneThatFollows()) return disk().Condemn();
   ++run_;
   draining_ = false;
-  const bool is_old =
-      options_.is_old && (run_ == 1 || around_.sabotage == Sabotage::kForgetPurposes);
-  const bool says_so = around_.sabotage != Sabotage::kOverstateLevel;
-  options_.founding.self.feature_level = is_old && says_so ? kFirstFeatureLevel : kFeatureLevel;
+  ChooseRelease();
   around_.world.Trace(name(), "starts");
   const auto if_still_running = [this](const World::Action& action) {
     return [this, action, run = run_] {
@@ -53,7 +50,7 @@ void Machine::Start() {
                              .founding = options_.founding,
                              .send_hello = options_.send_hello,
                              .reconciler = options_.reconciler,
-                             .is_old = is_old,
+                             .keeps_level = release_ != Release::kCurrent,
                              .on_fatal = on_fatal,
                              .on_condemned = on_condemned,
                              .on_removed = on_removed,
@@ -64,6 +61,19 @@ void Machine::Start() {
   } else {
     process_->SetHeadroom(headroom_);
   }
+}
+
+// A restart upgrades an old machine for good, or holds its upgrade open. From a held upgrade it may
+// also return to the previous release.
+void Machine::ChooseRelease() {
+  if (run_ > 1 && release_ != Release::kCurrent) {
+    const Release other = release_ == Release::kHeld ? Release::kPrevious : Release::kHeld;
+    release_ = around_.world.random().Chance(400'000) ? other : Release::kCurrent;
+  }
+  const bool says_old =
+      release_ == Release::kPrevious && around_.sabotage != Sabotage::kOverstateLevel;
+  options_.founding.self.feature_level = says_old ? kLowestLevel : kFeatureLevel;
+  options_.founding.max_feature_level = release_ == Release::kHeld ? kLowestLevel : kFeatureLevel;
 }
 
 bool Machine::MayPassForOneThatFollows() const {
@@ -206,6 +216,7 @@ void Machine::GoBack(std::unique_ptr<Disk> copy) {
 void Machine::Wipe() {
   KVD_CHECK(process_ == nullptr, "nobody uses the disk that is lost");
   around_.world.Trace(name(), "loses its disk");
+  release_ = Release::kCurrent;  // The level may rise before the machine has joined again.
   const Disk& lost = disk();
   if (around_.sabotage == Sabotage::kVoteWhenWiped) {
     disks_.push_back(Disk::Impostor(lost));

@@ -33,7 +33,7 @@ class Machine {
     Reconciler reconciler;
     LocalClock clock;
     bool is_off = false;  // At first.
-    bool is_old = false;  // It begins with the first release, and is upgraded by its next start.
+    bool is_old = false;  // It begins with the previous release; see ChooseRelease().
   };
 
   Machine(const Surroundings& around, Options options);
@@ -118,6 +118,10 @@ class Machine {
   [[nodiscard]] uint64_t run() const { return run_; }
 
  private:
+  // What the machine runs. kHeld is this release with the feature level of the previous one.
+  enum class Release : uint8_t { kPrevious, kHeld, kCurrent };
+
+  void ChooseRelease();
   [[nodiscard]] bool MayPassForOneThatFollows() const;
   void Kill();
   void StartAfter(Duration down);
@@ -129,6 +133,7 @@ class Machine {
 
   const Surroundings& around_;
   Options options_;
+  Release release_ = options_.is_old ? Release::kPrevious : Release::kCurrent;
   std::vector<std::unique_ptr<Disk>> disks_;  // The last one is there; others remember.
   std::unique_ptr<Disk> copy_;                // Of the last one, earlier.
   node::Headroom headroom_ = {};

@@ -122,7 +122,6 @@ node::Node::Options Process::NodeOptions() {
                               .outvoted = recovery_.outvoted};
   if (swarm.pauses_heartbeats) options.peers.few_members = 0;
   options.recent_event_bytes = swarm.recent_event_bytes;
-  if (swarm.begins_old) options.limits.large_collections = true;
   options.stall_pause = swarm.stall_pause;
   options.system.reconciles = !swarm.steps.strikes();  // The oracle says who is where.
   options.system.removal.remove_after = swarm.remove_after;
@@ -372,7 +371,7 @@ void Process::Run(uint32_t shard) {
   shards_[shard].run_at = Duration::max();
   node::Node& node = *shards_[shard].node;
   const Instant now = Now();
-  if (!options_.is_old) node.OnWallClock(around_.clocks.Of(name_), now);
+  node.OnWallClock(around_.clocks.Of(name_), now);
   node::ShardUsage others;
   for (const Shard& other : shards_) {
     if (other.node.get() == &node) continue;
@@ -465,7 +464,6 @@ void Process::SendToShard(uint32_t shard, node::ShardMessage message) {
 
 void Process::Send(std::vector<std::pair<NodeId, node::Frame>> frames) {
   for (auto& [peer, frame] : frames) {
-    for (node::SnapshotAck& ack : frame.chunk_acks) ack.resumable &= !options_.is_old;
     frame.log = disk_.LogNow();
     Abstain(frame);
     around_.links.Send(options_.host, peer, std::move(frame));

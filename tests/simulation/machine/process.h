@@ -63,7 +63,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
     topology::Founding::Options founding;  // As the cluster file says; the rest is on the disk.
     HelloSender send_hello;
     Reconciler reconciler;
-    bool is_old = false;                 // It runs the first release.
+    bool keeps_level = false;            // It runs the previous release, or may return to it.
     std::function<void()> on_fatal;      // The process cannot go on.
     std::function<void()> on_condemned;  // Its disk is older than what it has said.
     std::function<void()> on_removed;    // It has to stop: its node is no member any more.

@@ -6,9 +6,9 @@
 #include <utility>
 #include <variant>
 
+#include "common/features.h"
 #include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/process.h"
-#include "tests/simulation/world/release.h"
 
 namespace kvd::simulation {
 
@@ -39,9 +39,12 @@ void Process::EndStalls() {
 }
 
 void Process::OnFrame(NodeId peer, const node::Frame& frame) {
-  if (const std::string newer = options_.is_old ? BeyondFirstRelease(frame) : ""; !newer.empty()) {
+  const topology::Topology* topology = node().topology();
+  if (options_.keeps_level && topology != nullptr && topology->feature_level > kLowestLevel) {
     around_.world.Fail(FailureKind::kWrong,
-                       fmt::format("{} runs the first release and is sent {}", name_, newer));
+                       fmt::format("the cluster is at feature level {}, although {} runs the "
+                                   "previous release or holds the upgrade open",
+                                   topology->feature_level, name_));
   }
   const bool delays =
       around_.swarm.late_errand_ppm != 0 && !frame.forwards.empty() && !around_.network.is_calm();

@@ -36,7 +36,7 @@ PortBackend::PortBackend(const Surroundings& around, Machine& machine, OnLog on_
   Random& random = around.world.random();
   settings_.resp.allow_unfixed_lua = true;
   settings_.resp.page_bytes = 64;
-  if (!around.swarm.begins_old) settings_.limits.max_value_bytes = 2048;  // For large values.
+  settings_.limits.max_value_bytes = 2048;  // For large values.
   if (around.swarm.stages_parts) settings_.max_commit_bytes = 300;
   if (random.Below(4) == 0) settings_.resp.order = config::RespOrder::kPerKey;
   page_cache_.SetCapacity(random.Below(3) == 0 ? 1000 : 1'000'000);

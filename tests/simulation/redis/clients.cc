@@ -30,7 +30,7 @@ RedisClients::RedisClients(const Surroundings& around,
       world_(around.world),
       machines_(machines),
       random_(seed ^ Hash64("redis")),
-      workload_(random_.Next(), /*has_large_values=*/seed % 2 == 1 && !around.swarm.begins_old),
+      workload_(random_.Next(), /*has_large_values=*/seed % 2 == 1),
       checker_(around, workload_.mixes_lists()),
       disturbed_ppm_(static_cast<uint32_t>(random_.Below(4)) * 100'000),
       think_max_(around.swarm.safety_phase / static_cast<int64_t>(random_.Between(30, 120))) {
@@ -57,8 +57,7 @@ void RedisClients::FollowProcesses() {
   for (const auto& machine : machines_) {
     const auto is_its = [&](const Server* server) { return &server->machine == machine.get(); };
     if (!machine->runs() || std::ranges::any_of(running_, is_its)) continue;
-    const topology::Topology* topology = machine->node().topology();
-    if (topology == nullptr || !topology->Permits(Feature::kParts)) continue;
+    if (machine->node().topology() == nullptr) continue;
     Leftovers& left = leftovers_[machine->name()];
     if (servers_.size() % 5 == 0) ++left.notes.found_in.boot;  // The whole machine has restarted.
     auto port = std::make_unique<RedisPort>(around_, *machine, left.notes,

@@ -55,9 +55,7 @@ class Ledger {
     return founded_ ? founded_->key_placement() : KeyPlacement{};
   }
 
-  [[nodiscard]] bool Permits(Feature feature) const {
-    return founded_ && (newest_ ? newest_ : founded_)->Permits(feature);
-  }
+  [[nodiscard]] bool is_founded() const { return founded_.has_value(); }
 
  private:
   [[nodiscard]] bool MayBecome(const topology::Binding& said, const topology::Binding& now) const;

@@ -88,7 +88,7 @@ struct Swarm {
   uint32_t late_errand_ppm = 0;  // Steps of transactions that arrive late or twice, and late scans.
   bool stalls_transactions = false;  // Some of them by seconds, and owners pause when they decide.
   uint64_t recent_event_bytes = 32U << 20U;
-  bool begins_old = false;  // The founders run the first release until they are started again.
+  bool begins_old = false;  // The founders run the previous release, and are upgraded by restarts.
   heartbeat::Handback::Options handback = {};
   Duration stall_pause{};
   node::ReplicaOptions replicas = {};
@@ -192,7 +192,7 @@ enum class Sabotage : uint8_t {
   kAbstainWhenStalled,    // Who had a slow disk lately takes no part in elections.
   kAssumeNeighbours,      // Nobody measures how far away the others are.
   kForgetPurposes,        // What a request id was used for is not remembered.
-  kOverstateLevel,        // Who runs the first release says that it knows what this one does.
+  kOverstateLevel,        // A node of the previous release reports the level of this one.
   kVoteWhenWiped,         // Who lost its disk goes on under its old name, with its replicas blank.
   kScanPastShortPart,     // A page of a scan goes on behind the key at which a part stopped.
   kReadPastSnapshot,      // Later pages of a snapshot show the latest data.
