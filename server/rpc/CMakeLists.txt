@@ -3,7 +3,7 @@ kvd_module(server/rpc
           codec/convert_access.cc
           codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
           codec/convert_membership.cc codec/convert_parts.cc codec/convert_peer.cc codec/convert_raft.cc
-          codec/convert_released_forward.cc codec/convert_repair.cc codec/convert_scan.cc codec/convert_write.cc
+          codec/convert_repair.cc codec/convert_scan.cc codec/convert_write.cc
           codec/convert_transaction.cc codec/convert_watch.cc codec/errors.cc codec/packed_appends.cc
           peer/connector.cc peer/directory.cc peer/frame_queue.cc peer/hello_client.cc
           peer/link.cc peer/links.cc peer/peer_link.cc peer/peer_service.cc peer/probe.cc

@@ -43,7 +43,7 @@ endfunction()
 kvd_fuzz_part(fuzz_convert OF server/rpc
   SOURCES codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
           codec/convert_membership.cc codec/convert_peer.cc codec/convert_raft.cc
-          codec/convert_released_forward.cc codec/convert_scan.cc codec/convert_transaction.cc
+          codec/convert_scan.cc codec/convert_transaction.cc
           codec/convert_watch.cc codec/convert_write.cc codec/errors.cc
   DEPS kvd_proto kvd::common kvd::node kvd::topology fmt::fmt)
 kvd_fuzz_part(fuzz_client OF client

@@ -43,10 +43,8 @@ void SnapshotReceiver::OnTurn() {
 
 void SnapshotReceiver::Acknowledge(const ChunkWritten& chunk) {
   outbox_.FrameTo(chunk.peer)
-      .chunk_acks.push_back({.stream = chunk.stream.value,
-                             .sequence = chunk.sequence,
-                             .ok = chunk.ok,
-                             .resumable = true});
+      .chunk_acks.push_back(
+          {.stream = chunk.stream.value, .sequence = chunk.sequence, .ok = chunk.ok});
 }
 
 }  // namespace kvd::node

@@ -57,7 +57,7 @@ void SnapshotSender::OnAck(NodeId peer, const SnapshotAck& ack) {
   if (channel == nullptr || channel->stream->order.to.node != peer) return;
   Stream& stream = *channel->stream;
   if (ack.sequence < stream.first || ack.sequence - stream.first >= stream.chunks.size()) return;
-  channel->is_resumable = ack.resumable;
+  channel->has_answered = true;
   if (!ack.ok || !IsAwaited(stream.order)) return End(*channel);
   while (stream.first <= ack.sequence) DropAcknowledged(*channel);
   stream.advanced_at = context_.now;
@@ -91,13 +91,13 @@ void SnapshotSender::OnLinkDown(NodeId peer) {
   for (auto& [key, channel] : channels_) {
     if (key.peer != peer) continue;
     for (const Order& order : std::exchange(channel.waiting, {})) Report(order);
-    if (channel.stream && !channel.is_resumable) End(channel);
+    if (channel.stream && !channel.has_answered) End(channel);
   }
 }
 
 void SnapshotSender::OnLinkUp(NodeId peer) {
   for (auto& [key, channel] : channels_) {
-    if (key.peer == peer && channel.stream && channel.is_resumable) Rewind(channel);
+    if (key.peer == peer && channel.stream && channel.has_answered) Rewind(channel);
   }
 }
 
@@ -154,7 +154,7 @@ void SnapshotSender::Review(Channel& channel) {
   const Stream& stream = *channel.stream;
   const LocalReplica* leader = replicas_->Get(stream.order.partition);
   if (!IsAwaited(stream.order) || !leader->MayServe()) return End(channel);
-  const Duration timeout = channel.is_resumable ? raft::kPinTimeout : options_.timeout;
+  const Duration timeout = channel.has_answered ? raft::kPinTimeout : options_.timeout;
   if (context_.now >= stream.advanced_at + timeout) {
     return Abort(channel, "it makes no progress; check the peer, its disk and the network");
   }
@@ -186,7 +186,7 @@ void SnapshotSender::Pump(Channel& channel) {
             "only sent chunks fill the window");
   for (; stream.in_flight < stream.chunks.size(); ++stream.in_flight) {
     Chunk& chunk = stream.chunks[stream.in_flight];
-    if (stream.in_flight > 0 && !channel.is_resumable) return;
+    if (stream.in_flight > 0 && !channel.has_answered) return;
     if (!channel.window.Admits(stream.in_flight_bytes, chunk.bytes.size())) return;
     chunk.sent_at = context_.now;
     ++chunk.times_sent;
@@ -216,7 +216,7 @@ void SnapshotSender::Abort(Channel& channel, std::string_view why) {
 }
 
 void SnapshotSender::End(Channel& channel, std::optional<raft::SnapshotPoint> sent) {
-  if (!sent) channel.is_resumable = false;  // The peer may have restarted with another release.
+  if (!sent) channel.has_answered = false;  // The peer may be gone.
   Report(channel.stream->order, std::move(sent));
   Close(channel);
 }

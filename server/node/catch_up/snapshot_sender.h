@@ -94,7 +94,9 @@ class SnapshotSender {
     std::optional<Stream> stream;
     std::deque<Order> waiting;
     CongestionWindow window;
-    bool is_resumable = false;
+    // Whether the peer has acknowledged a chunk since the last failed transfer. Until it has, one
+    // chunk is sent at a time, and a broken link or a timeout ends the transfer.
+    bool has_answered = false;
     Turn turn = Turn::kNone;  // kUsed while there is a stream.
   };
 

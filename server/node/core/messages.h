@@ -43,9 +43,6 @@ struct Forward {
   // operation as if it came from a client.
   bool relay = false;
 
-  // Use the old wire format, because some members are too old for Feature::kForwardedRequests.
-  bool as_released = false;
-
   Voucher voucher = {};  // Of the sender's replica of the partition.
 };
 
@@ -273,7 +270,6 @@ struct SnapshotAck {
   uint64_t stream = 0;
   uint32_t sequence = 0;
   bool ok = false;
-  bool resumable = false;  // As in peer.proto.
 
   friend bool operator==(const SnapshotAck&, const SnapshotAck&) = default;
 };

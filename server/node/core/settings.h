@@ -68,8 +68,8 @@ struct ReplicaOptions {
 };
 
 struct SnapshotOptions {
-  // Chunks that are not acknowledged in this time are sent again. If their receiver is not known to
-  // be resumable, the transfer ends instead.
+  // Chunks that are not acknowledged in this time are sent again. If their receiver has not
+  // acknowledged any yet, the transfer ends instead.
   Duration timeout = std::chrono::seconds(10);
 };
 

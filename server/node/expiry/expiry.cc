@@ -185,8 +185,7 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
 void Expiry::AgeClientsOnNewDay(const partition::Applied& applied, UnixMillis before) {
   constexpr UnixMillis kDayMs = partition::Sessions::kDayMs;
   if (before == 0 || before / kDayMs == applied.time / kDayMs) return;
-  if (!replicas_->Owns(applied.partition))
-    return;
+  if (!replicas_->Owns(applied.partition)) return;
   const partition::Command command{
       .mutation = {}, .now = applied.time, .phase = partition::AgeClients()};
   (void)replicas_->Change(applied.partition)

@@ -411,8 +411,7 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   // Every shard of such a peer gets the echo, so each must have been heard up to its time.
   const uint64_t heard_of_all = divided_as_here ? 0 : LeastOfShards(to.told, &Heartbeat::sent);
   for (const auto& [stamp, arrived] : to.stamps) {
-    if (arrived <= led_since)
-      heartbeat.settled = stamp;
+    if (arrived <= led_since) heartbeat.settled = stamp;
     if (!divided_as_here && stamp > heard_of_all) continue;
     heartbeat.seen = stamp;
     heartbeat.seen_ago = now - arrived;

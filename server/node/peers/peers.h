@@ -175,7 +175,7 @@ class Peers {
   heartbeat::Pacer pacer_{detector_};
   heartbeat::Lateness lateness_;
   Instant beat_at_;
-  Duration beat_delay_{};             // How late IsTimeToBeat() was when it last returned true.
+  Duration beat_delay_{};  // How late IsTimeToBeat() was when it last returned true.
 };
 
 }  // namespace kvd::node

@@ -16,8 +16,9 @@ namespace kvd::node {
 Replicas::Replicas(Options options, NodeId self, uint64_t reign_nonce)
     : options_(options),
       self_(self),
-      reign_entry_(partition::EncodeCommand(
-          {.mutation = {}, .phase = partition::BeginReign{reign_nonce}})) {}
+      reign_entry_(
+          partition::EncodeCommand({.mutation = {}, .phase = partition::BeginReign{reign_nonce}})) {
+}
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): try_emplace moves `order`.
 void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Instant now) {

@@ -286,7 +286,6 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
                            .replica = way.to.id,
                            .operation = request.operation,
                            .relay = way.relay,
-                           .as_released = !context_.topology->Permits(Feature::kForwardedRequests),
                            .voucher = VoucherFor(request)});
 }
 

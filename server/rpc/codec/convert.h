@@ -68,11 +68,8 @@ using node::BadRequest;
 [[nodiscard]] peer_pb::HelloRequest ToProto(const topology::HelloRequest& request);
 [[nodiscard]] peer_pb::HelloResponse ToProto(const topology::HelloResponse& response);
 
-// The form of Raft's appends in a frame. Releases before 0.7.0 read only kSeparate.
-enum class Appends : uint8_t { kSeparate, kPacked };
-
 // REQUIRES: `out` is empty.
-void Write(node::Frame&& frame, peer_pb::Frame& out, Appends appends = Appends::kSeparate);
+void Write(node::Frame&& frame, peer_pb::Frame& out);
 
 // The result of parsing a request: an operation, or a BAD_REQUEST refusal if the request is
 // invalid. The functions below move keys and values out of `in`.

@@ -37,7 +37,7 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.operation_case() == peer_pb::Forward::kCountReplicasAt) {
     return node::CountReplicas{PartitionId{in.partition()}, in.count_replicas_at()};
   }
-  if (!in.has_request()) return ReadReleased(in);
+  if (!in.has_request()) return std::nullopt;
   if (in.request().has_scan() || in.request().has_read()) return std::nullopt;  // Only their parts.
   Asked asked = FromProto(*in.mutable_request());
   auto* operation = std::get_if<node::Operation>(&asked);
@@ -47,7 +47,6 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
 }
 
 struct WriteOperation {
-  bool as_released;
   peer_pb::Forward& out;
 
   void operator()(node::Administer& asked) const {
@@ -67,21 +66,15 @@ struct WriteOperation {
   void operator()(node::RangeRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
   void operator()(node::Get& get) const {
     out.set_cached_version(get.cached);
-    WriteRequest(get);
+    Write(std::move(get), *out.mutable_request());
   }
   void operator()(node::Command& command) const {
     out.set_access_revision(command.access_revision);
     out.set_copy_id(command.copy_id);
     for (const node::RangeCheck& check : command.ranges)
       out.add_range_checks(node::EncodeStamp(check));
-    if (!HasPatchOrEdit(command.mutation)) return WriteRequest(command);
+    if (!HasPatchOrEdit(command.mutation)) return Write(std::move(command), *out.mutable_request());
     WritePatching(std::move(command), *out.mutable_patching());
-  }
-
-  template <typename OfClients>
-  void WriteRequest(OfClients& asked) const {
-    if (as_released) return WriteReleased(std::move(asked), out);
-    Write(std::move(asked), *out.mutable_request());
   }
 };
 
@@ -216,7 +209,7 @@ void Write(node::Forward in, peer_pb::Forward& out) {
   out.set_voucher_term(in.voucher.term);
   const auto* command = std::get_if<node::Command>(&in.operation);
   if (command != nullptr && command->id) out.set_asker(command->purpose.who);
-  std::visit(WriteOperation{in.as_released, out}, in.operation);
+  std::visit(WriteOperation{out}, in.operation);
 }
 
 std::optional<node::ForwardReply> Read(peer_pb::ForwardReply& in) {

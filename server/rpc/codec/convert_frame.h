@@ -20,7 +20,6 @@ namespace kvd::rpc {
 
 // These functions return nullopt or false if `in` is malformed. The frame must then be dropped.
 [[nodiscard]] std::optional<node::Forward> Read(peer_pb::Forward& in);
-[[nodiscard]] std::optional<node::Operation> ReadReleased(peer_pb::Forward& in);
 [[nodiscard]] std::optional<node::ForwardReply> Read(peer_pb::ForwardReply& in);
 [[nodiscard]] bool Read(const peer_pb::NodeCard& in, topology::NodeCard& out);
 [[nodiscard]] bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out);
@@ -41,12 +40,9 @@ void Write(node::Forward in, peer_pb::Forward& out);
 void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out);
 void WriteScan(node::ScanPage in, peer_pb::ScanPage& out);
 
-// Write() encodes a forwarded operation in the format that clients use. WriteReleased() uses the
-// older format, for peers that run a release at feature level 1 or 2.
+// Encodes a forwarded operation in the format that clients use.
 void Write(node::Get in, pb::PipelineRequest::Operation& out);
 void Write(node::Command in, pb::PipelineRequest::Operation& out);
-void WriteReleased(node::Get in, peer_pb::Forward& out);
-void WriteReleased(node::Command in, peer_pb::Forward& out);
 
 // Moves the keys and values out of `items`.
 void WriteItems(partition::Mutation& items, google::protobuf::RepeatedPtrField<pb::BatchItem>& out);
@@ -55,7 +51,7 @@ void WriteItems(partition::Mutation& items, google::protobuf::RepeatedPtrField<p
 void WriteFound(node::Found in, peer_pb::ForwardReply::Value& out);
 
 void Write(node::ForwardReply in, peer_pb::ForwardReply& out);
-void WriteRaft(std::span<const node::GroupMessage> messages, Appends appends, peer_pb::Frame& out);
+void WriteRaft(std::span<const node::GroupMessage> messages, peer_pb::Frame& out);
 void WriteAdmin(const node::Administer& in, peer_pb::Forward::Administer& out);
 void WriteAdmin(const node::PlanView& in, pb::PlanResponse& out);
 void WriteAdmin(const node::Jobs& in, pb::ListJobsResponse& out);

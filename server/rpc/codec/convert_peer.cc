@@ -277,15 +277,14 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
 }
 
 node::SnapshotAck Read(const peer_pb::SnapshotAck& in) {
-  return {
-      .stream = in.stream(), .sequence = in.sequence(), .ok = in.ok(), .resumable = in.resumable()};
+  return {.stream = in.stream(), .sequence = in.sequence(), .ok = in.ok()};
 }
 
 void Write(const node::SnapshotAck& in, peer_pb::SnapshotAck& out) {
   out.set_stream(in.stream);
   out.set_sequence(in.sequence);
   out.set_ok(in.ok);
-  out.set_resumable(in.resumable);
+  out.set_resumable(true);
 }
 
 node::SnapshotChunk Read(peer_pb::SnapshotChunk& in) {
@@ -460,11 +459,12 @@ std::optional<node::Frame> Take(peer_pb::Frame& in) {
   return out;
 }
 
-void Write(node::Frame&& frame, peer_pb::Frame& out, Appends appends) {
+void Write(node::Frame&& frame, peer_pb::Frame& out) {
   Write(frame.envelope, *out.mutable_envelope());
   if (frame.log || frame.membership.forgotten) Write(frame, *out.mutable_log());
   if (frame.heartbeat) Write(*frame.heartbeat, *out.mutable_heartbeat());
-  WriteRaft(frame.raft, appends, out);
+  WriteRaft(frame.raft, out);
+  out.set_reads_packed_appends(true);
   out.set_reply_now(frame.reply_now);
   for (node::Forward& forward : frame.forwards) Write(std::move(forward), *out.add_forwards());
   for (node::ForwardReply& reply : frame.replies) Write(std::move(reply), *out.add_replies());

@@ -185,18 +185,17 @@ bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
   return ReadLines(in.beats(), out, beat) && ReadLines(in.beat_replies(), out, reply);
 }
 
-void WriteRaft(std::span<const node::GroupMessage> messages, Appends appends, peer_pb::Frame& out) {
+void WriteRaft(std::span<const node::GroupMessage> messages, peer_pb::Frame& out) {
   if (const int lines = CountBodies<raft::Beat>(messages))
     ReserveLines(lines, *out.mutable_beats());
   if (const int lines = CountBodies<raft::BeatReply>(messages)) {
     ReserveLines(lines, *out.mutable_beat_replies());
   }
   ByteWriter packed;
-  if (appends == Appends::kPacked) packed.Reserve(PackedBytes(messages));
+  packed.Reserve(PackedBytes(messages));
   for (const node::GroupMessage& message : messages) {
     // Packed messages are read first, and must not overtake others.
-    const bool may_pack = appends == Appends::kPacked && out.raft().empty();
-    if (!may_pack || !PackAppend(message, packed)) WriteMessage(message, out);
+    if (!out.raft().empty() || !PackAppend(message, packed)) WriteMessage(message, out);
   }
   if (!packed.bytes().empty()) out.set_packed_appends(packed.Take());
 }

@@ -62,8 +62,7 @@ void Link::WriteNext() {
   if (!next) return Release();
   next->log = listener_->LogNow();
   peer_pb::Frame& frame = writing_.Renew();
-  rpc::Write(*std::move(next), frame, peer_reads_packed_ ? Appends::kPacked : Appends::kSeparate);
-  frame.set_reads_packed_appends(true);
+  rpc::Write(*std::move(next), frame);
   StartWrite(frame, &written_);
 }
 
@@ -108,7 +107,6 @@ void Link::Opened(bool ok) {
 }
 
 void Link::Deliver() {
-  peer_reads_packed_ = reading_.frame().reads_packed_appends();
   const size_t bytes = sizeof(node::Frame) + reading_.frame().ByteSizeLong();
   std::optional<node::Frame> frame = Take(reading_.frame());
   if (frame && ReadAhead::ShowsSeveralShards(*frame)) always_reads_on_ = true;

@@ -11,7 +11,6 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_stream.h>
 
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -135,7 +134,6 @@ class Link {
   Tag finished_{[this](bool) { Done(); }};
   WireFrame reading_;
   WireFrame writing_;
-  std::atomic<bool> peer_reads_packed_ = false;
   absl::Mutex mu_;
   FrameQueue queue_ ABSL_GUARDED_BY(mu_);
   ReadAhead read_ahead_ ABSL_GUARDED_BY(mu_);

@@ -42,7 +42,7 @@ Message Across(const Message& message) {
 bool FrameAcross(node::World::Sent& sent) {
   static rpc::WireFrame writing;
   static rpc::WireFrame reading;
-  rpc::Write(std::move(sent.frame), writing.Renew(), rpc::Appends::kPacked);
+  rpc::Write(std::move(sent.frame), writing.Renew());
   const std::string bytes = writing.frame().SerializeAsString();
   KVD_CHECK(reading.Renew().ParseFromString(bytes), "what was written can be read");
   auto arrived = rpc::Take(reading.frame());

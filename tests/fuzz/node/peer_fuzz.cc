@@ -14,6 +14,7 @@
 #include <cstdlib>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "common/bytes.h"
 #include "common/compat.h"
@@ -24,6 +25,7 @@
 #include "server/node/replicas/replicas.h"
 #include "server/partition/command.h"
 #include "server/rpc/codec/convert.h"
+#include "server/rpc/codec/convert_frame.h"
 #include "server/topology/topology.h"
 #include "tests/support/mutations.h"
 #include "tests/unit/server/rpc/frame_values.h"
@@ -207,11 +209,20 @@ void SetCard(peer_pb::NodeCard& card) {
 }
 
 // Forwards are sent under the partition and replica that their keys belong to.
+// The key of a get, or the first key of a write. Empty for anything else.
+std::string KeyOfForward(peer_pb::Forward forward) {
+  const auto read = Read(forward);
+  if (!read) return "";
+  if (const auto* get = std::get_if<node::Get>(&read->operation)) return get->key;
+  const auto writes = node::WritesOf(read->operation);
+  return writes.empty() ? "" : writes.front().key;
+}
+
 void AddressForwards(peer_pb::Frame& frame) {
   for (peer_pb::Forward& forward : *frame.mutable_forwards()) {
     if (forward.has_scan()) continue;  // It names its partitions itself.
     const PartitionId partition =
-        KeyPlacement{kPartitions, /*tags=*/true}.PartitionOf(forward.key());
+        KeyPlacement{kPartitions, /*tags=*/true}.PartitionOf(KeyOfForward(forward));
     forward.set_partition(partition.value);
     forward.set_replica_id(Founded().PreferredOwner(partition).id.value);
   }
@@ -267,10 +278,6 @@ void TryFrame(std::string_view bytes, bool sealed) {
   if (!frame) return;
   const auto again = FromProto(ToProto(*frame));
   Require(again && again->raft == frame->raft && again->membership == frame->membership);
-  peer_pb::Frame packed;
-  rpc::Write(node::Frame(*frame), packed, rpc::Appends::kPacked);
-  const auto unpacked = FromProto(packed);
-  Require(unpacked && unpacked->raft == frame->raft);
   World world(/*founded=*/true);
   world.node().OnFrame(kPeer, *frame, world.now());
   world.Settle();

@@ -99,7 +99,8 @@ class ReplicasTest : public ::testing::Test {
   static bool Everyone(NodeId) { return true; }
   static bool Nobody(NodeId) { return false; }
 
-  std::optional<Replicas> replicas_{std::in_place, Replicas::Options{.flushes_kept = 2}, kN1, /*reign_nonce=*/1};
+  std::optional<Replicas> replicas_{std::in_place, Replicas::Options{.flushes_kept = 2}, kN1,
+                                    /*reign_nonce=*/1};
   LeaderSelection selection_{/*rank_delay=*/50ms, replicas_};
   bool disk_held_ = false;
   std::map<NodeId, Frame> frames_;

@@ -60,13 +60,12 @@ class SnapshotTransferTest : public ::testing::Test {
   }
 
   // n3 returns at a round trip of 20 ms, and needs 64 chunks. Notes them in `sequences_`.
-  void BeginLongTransfer(bool is_resumable = true) {
+  void BeginLongTransfer() {
     Write(0, 256);
     MissMuch();
     world_.SetHeadroom(kN2, {.log_budget = 1U << 20U});
     world_.SetDistance(10ms);
-    world_.SetFilter([this, is_resumable](World::Sent& sent) {
-      for (SnapshotAck& ack : sent.frame.chunk_acks) ack.resumable &= is_resumable;
+    world_.SetFilter([this](World::Sent& sent) {
       for (const SnapshotChunk& chunk : sent.frame.chunks) {
         if (chunk.group == GroupOf(partition())) sequences_.push_back(chunk.sequence);
       }
@@ -229,12 +228,6 @@ TEST_F(SnapshotTransferTest, ANodeWithoutRoomToMergeRefusesItBeforeTheOwnerKnows
 TEST_F(SnapshotTransferTest, ChunksDoNotWaitForEachOther) {
   BeginLongTransfer();
   EXPECT_LT(AwaitCaughtUp(), 20 * 20ms);
-}
-
-TEST_F(SnapshotTransferTest, AReceiverOfAnEarlierReleaseGetsOneChunkAtATime) {
-  BeginLongTransfer(/*is_resumable=*/false);
-  EXPECT_GT(AwaitCaughtUp(), 50 * 20ms);
-  EXPECT_EQ(CountBeginnings(), 1);
 }
 
 TEST_F(SnapshotTransferTest, ItResumesAfterABrokenLinkThoughMoreThanThePartitionIsWritten) {

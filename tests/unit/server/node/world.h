@@ -69,7 +69,7 @@ class World {
     uint64_t log_budget = 0;
     uint64_t transfer_bytes_per_second = 16U << 20U;
     bool has_zones = true;  // Each node is alone in a zone, and so is never removed automatically.
-    bool key_tags = true;  // False in a cluster that was founded below feature level 3.
+    bool key_tags = true;   // False in a cluster that was founded below feature level 3.
   };
 
   explicit World(const Options& options);

@@ -20,20 +20,19 @@ using namespace std::chrono_literals;
 
 constexpr auto kLeast = std::numeric_limits<int64_t>::min();
 
-node::Forward ForwardOf(node::Operation operation, bool as_released = false) {
+node::Forward ForwardOf(node::Operation operation) {
   return {.id = 5,
           .remaining = 1500ms,
           .partition = PartitionId{7},
           .replica = ReplicaId{8},
           .operation = std::move(operation),
-          .relay = true,
-          .as_released = as_released};
+          .relay = true};
 }
 
-peer_pb::Frame OnWire(node::Operation operation, bool as_released = false) {
+peer_pb::Frame OnWire(node::Operation operation) {
   node::Frame frame;
   frame.envelope = SomeEnvelope();
-  frame.forwards.push_back(ForwardOf(std::move(operation), as_released));
+  frame.forwards.push_back(ForwardOf(std::move(operation)));
   return ToProto(frame);
 }
 
@@ -147,20 +146,18 @@ std::vector<node::Operation> Operations() {
   };
 }
 
-TEST(ConvertForwardTest, EveryOperationComesBackAsItWasInBothForms) {
+TEST(ConvertForwardTest, EveryOperationComesBackAsItWas) {
   for (const node::Operation& operation : Operations()) {
-    for (const bool as_released : {false, true}) {
-      const auto back = FromProto(OnWire(operation, as_released));
-      ASSERT_TRUE(back);
-      ASSERT_EQ(back->forwards.size(), 1U);
-      const node::Forward& forward = back->forwards[0];
-      EXPECT_EQ(forward.id, 5U);
-      EXPECT_EQ(forward.remaining, Duration(1500ms));
-      EXPECT_EQ(forward.partition, PartitionId{7});
-      EXPECT_EQ(forward.replica, ReplicaId{8});
-      EXPECT_EQ(forward.operation, operation);
-      EXPECT_TRUE(forward.relay);
-    }
+    const auto back = FromProto(OnWire(operation));
+    ASSERT_TRUE(back);
+    ASSERT_EQ(back->forwards.size(), 1U);
+    const node::Forward& forward = back->forwards[0];
+    EXPECT_EQ(forward.id, 5U);
+    EXPECT_EQ(forward.remaining, Duration(1500ms));
+    EXPECT_EQ(forward.partition, PartitionId{7});
+    EXPECT_EQ(forward.replica, ReplicaId{8});
+    EXPECT_EQ(forward.operation, operation);
+    EXPECT_TRUE(forward.relay);
   }
 }
 
@@ -185,18 +182,6 @@ TEST(ConvertForwardTest, ARequestIsForwardedAsTheClientSentIt) {
               R"(put { key: "k" value: "v" request_id { client: 1 sequence: 3 done_below: 2 )"
               "base: 4 } if_version: 0 }");
   EXPECT_EQ(forward.asker(), 5U);
-  EXPECT_TRUE(forward.key().empty());
-  EXPECT_FALSE(forward.has_request_id());
-}
-
-TEST(ConvertForwardTest, ReleasedNodesReadItInTheirForm) {
-  const peer_pb::Frame put = OnWire(SomePut(), true);
-  EXPECT_EQ(kvd::testing::TextOf(put.forwards(0)),
-            R"(id: 5 remaining_ms: 1500 partition: 7 replica_id: 8 key: "k" put { value: "v" )"
-            "if_version: 0 } request_id { client: 1 sequence: 3 done_below: 2 base: 4 } relay: "
-            "true asker: 5");
-  const peer_pb::Frame batch = OnWire(node::Command{.mutation = SomeBatch()}, true);
-  EXPECT_EQ(batch.forwards(0).key(), kBytes) << "of the first item";
 }
 
 TEST(ConvertForwardTest, EveryResultComesBackAsItWas) {
@@ -279,9 +264,6 @@ TEST(ConvertForwardTest, ItemOfUnknownKindDropsTheFrame) {
   peer_pb::Frame frame = OnWire(node::Command{.mutation = SomeBatch()});
   frame.mutable_forwards(0)->mutable_request()->mutable_batch()->mutable_items(2)->clear_action();
   EXPECT_FALSE(FromProto(frame));
-  peer_pb::Frame released = OnWire(node::Command{.mutation = SomeBatch()}, true);
-  released.mutable_forwards(0)->mutable_batch()->mutable_items(2)->clear_operation();
-  EXPECT_FALSE(FromProto(released));
 }
 
 TEST(ConvertForwardTest, ResultOfUnknownKindDropsTheFrame) {
@@ -328,9 +310,7 @@ TEST(ConvertForwardTest, OneMalformedMessageDropsAllOfItsFrame) {
 
 // What it means is for the node to judge: it has a shape.
 TEST(ConvertForwardTest, EmptyKeysAreWellFormed) {
-  for (const bool as_released : {false, true}) {
-    EXPECT_TRUE(FromProto(OnWire(node::Get{.key = ""}, as_released)));
-  }
+  EXPECT_TRUE(FromProto(OnWire(node::Get{.key = ""})));
 }
 
 TEST(ConvertForwardTest, PatchesAndCachedVersionsComeBack) {

@@ -102,33 +102,24 @@ TEST(ConvertRaftTest, LinesOfManyGroupsComeBackInOrder) {
   EXPECT_EQ(back->raft, LinesOfBeats());
 }
 
-peer_pb::Frame PackedOnWire(std::vector<node::GroupMessage> messages) {
-  node::Frame frame;
-  frame.envelope.from = topology::UuidOf(1);
-  frame.raft = std::move(messages);
-  peer_pb::Frame wire;
-  Write(std::move(frame), wire, Appends::kPacked);
-  return wire;
-}
-
 TEST(ConvertRaftTest, PackedAppendsComeBackAndOvertakeNothing) {
   const std::vector<node::GroupMessage> messages = {
       MessageOf(1, SomeAppend()), MessageOf(2, raft::AppendRequest{}),
       MessageOf(3, raft::AppendReply{.accepted = true, .index = kHuge}),
       MessageOf(3, raft::AppendReply{.index = 9, .hint_index = 4, .hint_term = 2}),
       MessageOf(3, raft::AppendReply{.accepted = true, .index = 5})};
-  const peer_pb::Frame wire = PackedOnWire(messages);
+  const peer_pb::Frame wire = MessagesOnWire(messages);
   EXPECT_EQ(wire.raft_size(), 2);
   const auto back = FromProto(wire);
   ASSERT_TRUE(back);
   EXPECT_EQ(back->raft, messages);
-  EXPECT_EQ(MessagesOnWire(messages).packed_appends(), "");
+  EXPECT_TRUE(wire.reads_packed_appends()) << "without it, 0.13.0 does not pack its appends";
 }
 
 TEST(ConvertRaftTest, APackedAppendThatIsCutShortOrOfAnUnknownKindDropsTheFrame) {
   for (const auto& message :
        {MessageOf(1, SomeAppend()), MessageOf(1, raft::AppendReply{.accepted = true})}) {
-    peer_pb::Frame wire = PackedOnWire({message});
+    peer_pb::Frame wire = MessagesOnWire({message});
     const std::string whole = wire.packed_appends();
     for (size_t size = 1; size < whole.size(); ++size) {
       wire.set_packed_appends(whole.substr(0, size));
@@ -195,14 +186,25 @@ TEST(ConvertRaftTest, MessageOfUnknownKindDropsTheFrame) {
   EXPECT_FALSE(FromProto(frame));
 }
 
+// An append that follows a message without a packed form is sent as a message of its own.
+peer_pb::Frame UnpackedOnWire(const raft::AppendRequest& append) {
+  return MessagesOnWire({MessageOf(2, raft::TimeoutNow{}), MessageOf(3, append)});
+}
+
+TEST(ConvertRaftTest, AnAppendThatIsNotPackedComesBack) {
+  const auto back = FromProto(UnpackedOnWire(SomeAppend()));
+  ASSERT_TRUE(back);
+  EXPECT_EQ(back->raft.at(1), MessageOf(3, SomeAppend()));
+}
+
 // term u64 | kind u8 | length u32 | payload
 std::string& EntriesOf(peer_pb::Frame& frame) {
-  return *frame.mutable_raft(0)->mutable_append_request()->mutable_packed_entries();
+  return *frame.mutable_raft(1)->mutable_append_request()->mutable_packed_entries();
 }
 
 TEST(ConvertRaftTest, EntryOfUnknownKindDropsTheFrame) {
   for (const char kind : {'\x02', '\xff'}) {
-    peer_pb::Frame frame = MessagesOnWire({MessageOf(3, SomeAppend())});
+    peer_pb::Frame frame = UnpackedOnWire(SomeAppend());
     EntriesOf(frame)[8] = kind;
     EXPECT_FALSE(FromProto(frame)) << static_cast<int>(kind);
   }
@@ -212,7 +214,7 @@ TEST(ConvertRaftTest, EntriesCutShortDropTheFrame) {
   const raft::AppendRequest one{.entries = {{.index = 1, .term = 1, .payload = "payload"}}};
   constexpr size_t kPackedBytes = 20;
   for (size_t size = 1; size < kPackedBytes; ++size) {
-    peer_pb::Frame frame = MessagesOnWire({MessageOf(3, one)});
+    peer_pb::Frame frame = UnpackedOnWire(one);
     ASSERT_EQ(EntriesOf(frame).size(), kPackedBytes);
     EntriesOf(frame).resize(size);
     EXPECT_FALSE(FromProto(frame)) << size;
@@ -239,17 +241,17 @@ TEST(ConvertRaftTest, EntriesLeaveNoGap) {
 }
 
 TEST(ConvertRaftTest, WhatNoReplicaCouldHaveSaidIsReadAndFoundOut) {
-  peer_pb::Frame frame = MessagesOnWire({MessageOf(3, SomeAppend())});
+  peer_pb::Frame frame = UnpackedOnWire(SomeAppend());
   const size_t last = EntriesOf(frame).size() - 13 - SomeAppend().entries[2].payload.size();
   EntriesOf(frame)[last] = '\x01';  // Its term.
   auto back = FromProto(frame);
   ASSERT_TRUE(back);
-  EXPECT_FALSE(raft::IsWellFormed(back->raft[0].message));
-  frame = MessagesOnWire({MessageOf(3, SomeAppend())});
-  frame.mutable_raft(0)->mutable_append_request()->set_previous_index(kHuge);
+  EXPECT_FALSE(raft::IsWellFormed(back->raft[1].message));
+  frame = UnpackedOnWire(SomeAppend());
+  frame.mutable_raft(1)->mutable_append_request()->set_previous_index(kHuge);
   back = FromProto(frame);
   ASSERT_TRUE(back);
-  EXPECT_FALSE(raft::IsWellFormed(back->raft[0].message));
+  EXPECT_FALSE(raft::IsWellFormed(back->raft[1].message));
 }
 
 }  // namespace

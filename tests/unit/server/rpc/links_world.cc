@@ -137,7 +137,7 @@ bool DiallingPeer::IsAccepted() {
 void DiallingPeer::SendLast(node::Frame frame) {
   frame.envelope.from = topology::UuidOf(1);
   peer_pb::Frame sent;
-  Write(std::move(frame), sent, Appends::kSeparate);
+  Write(std::move(frame), sent);
   stream_->WriteLast(sent, {});
 }
 
@@ -149,7 +149,7 @@ void DiallingPeer::Forward(uint8_t from, uint64_t id) {
   forward.id = id;
   forward.operation = node::Get{.key = "k"};
   peer_pb::Frame sent;
-  Write(std::move(frame), sent, Appends::kSeparate);
+  Write(std::move(frame), sent);
   EXPECT_TRUE(stream_->Write(sent));
 }
 
