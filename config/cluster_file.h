@@ -151,7 +151,7 @@ struct LimitSettings {
   uint64_t max_inflight_bytes = 256 * kMiB;
   uint32_t max_connections = 4096;
   uint32_t max_watches = 20000;
-  std::optional<bool> large_collections = {};  // Unset: if the cluster was founded with them.
+  bool large_collections = true;
 
   friend bool operator==(const LimitSettings&, const LimitSettings&) = default;
 };

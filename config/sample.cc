@@ -158,10 +158,7 @@ limits:
                                  # further ones. One address may have 7/8 of them.
   max_watches: 20000             # A node serves this many watches, and refuses further ones as
                                  # OVERLOADED.
-  # large_collections: true      # Collections of the Redis port may exceed one value. kvctl 0.9.0
-                                 # and older cannot back up, export or replicate such keys. The
-                                 # default is true, but false in a cluster that was founded below
-                                 # feature level 7.
+  large_collections: true        # Collections and strings of the Redis port may exceed one value.
 
 timeouts:
   request: 2s                    # A request without a deadline gets this much time.

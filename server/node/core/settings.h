@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "common/clock.h"
@@ -15,7 +14,6 @@
 #include "server/heartbeat/failure_detector.h"
 #include "server/heartbeat/pacer.h"
 #include "server/topology/silence.h"
-#include "server/topology/topology.h"
 
 namespace kvd::node {
 
@@ -108,16 +106,8 @@ struct RequestLimits {
   // Operations that take at least this long are logged; 0 disables the slow log.
   Duration slow = std::chrono::milliseconds(500);
 
-  std::optional<bool> large_collections = {};  // Whether keys may get parts; see AllowsParts().
+  bool large_collections = true;  // Whether keys may get parts.
 };
-
-// Released tools cannot copy a key with parts, so an upgraded cluster has none until its operator
-// allows them. `large_collections`: the setting of that name.
-[[nodiscard]] inline bool AllowsParts(const topology::Topology& cluster,
-                                      std::optional<bool> large_collections) {
-  return cluster.Permits(Feature::kParts) &&
-         large_collections.value_or(cluster.WasFoundedWith(Feature::kParts));
-}
 
 // The lowest replication factor at which groups keep a majority while a node is wiped and refilled.
 inline constexpr uint32_t kReplicasToRenew = 3;

@@ -301,13 +301,10 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
 // attempts, although an earlier owner may have had another setting.
 std::optional<Refusal> Admission::RefuseEdit(const KeyWrite& write, bool is_forward) const {
   const partition::Edit edit = ValidEditOf(write);
-  const topology::Topology& cluster = *context_.topology;
-  if (!is_forward && GivesParts(write, edit) && cluster.Permits(Feature::kParts) &&
-      !AllowsParts(cluster, limits_.large_collections)) {
+  if (!is_forward && GivesParts(write, edit) && !limits_.large_collections) {
     return BadRequest("large_collections",
                       fmt::format("{} does not allow large collections such as {}; not written: "
-                                  "upgrade each kvctl that copies this cluster, then set "
-                                  "limits.large_collections to true",
+                                  "set limits.large_collections to true",
                                   context_.card.name, Quoted(write.key)));
   }
   if (edit.value_bytes() > limits_.max_value_bytes && !edit.shrinks) {
