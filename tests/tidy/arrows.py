@@ -26,7 +26,8 @@ LAYERS = (
     {"server/daemon"},
 )
 # Of the client's modules, each beside what all of them may use.
-CLIENT_MAY_USE = {"common", "common/machine", "common/unicode", "common/version", "config", "client"}
+CLIENT_MAY_USE = {"common", "common/machine", "common/unicode", "common/version", "config",
+                  "client"}
 CLIENT_MODULES = {
     "client/kvctl": {"client/backup", "client/files", "client/formats", "client/load"},
     "client/backup": {"client/files"},
