@@ -196,8 +196,8 @@ type PingResponse struct {
 	// The feature level in effect. It rises when the last node of an older release is upgraded.
 	// Before founding, the highest level that the answering node supports.
 	FeatureLevel uint32 `protobuf:"varint,6,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
-	// A RequestId.base for the writes of the next ten seconds, to any key and at any node. 0 until the
-	// cluster is founded and has feature level 5.
+	// A RequestId.base for the writes of the next ten seconds, to any key and at any node. 0 until
+	// the cluster is founded.
 	Base          uint64 `protobuf:"varint,7,opt,name=base,proto3" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -353,8 +353,7 @@ type GetStatusResponse struct {
 	Nodes []*NodeStatus `protobuf:"bytes,8,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// Empty once founded. Before that, a text such as "waiting for n2, n3 to found cluster demo".
 	WaitingFor string `protobuf:"bytes,9,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
-	// The number of unavailable partitions: they have no known owner. Releases before 0.12.0 count
-	// only those with a replica on the answering node.
+	// The number of unavailable partitions: they have no known owner.
 	Leaderless uint32 `protobuf:"varint,10,opt,name=leaderless,proto3" json:"leaderless,omitempty"`
 	// Why the cluster holds back a due change: "n3 is not removed by itself: its whole zone is down".
 	// Empty: nothing is blocked.
@@ -365,7 +364,7 @@ type GetStatusResponse struct {
 	WeakenedPartitions  uint32 `protobuf:"varint,12,opt,name=weakened_partitions,json=weakenedPartitions,proto3" json:"weakened_partitions,omitempty"`
 	WeakenedSystemGroup bool   `protobuf:"varint,13,opt,name=weakened_system_group,json=weakenedSystemGroup,proto3" json:"weakened_system_group,omitempty"`
 	// The client operations that the answering node has received since it started, including those it
-	// forwarded. Unset by older releases.
+	// forwarded.
 	Traffic *Traffic `protobuf:"bytes,14,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	// The cluster was just founded, and some partitions have not yet moved to their preferred owner.
 	// Or a node was just removed, and not all others know it yet. All keys are available meanwhile.
@@ -384,16 +383,15 @@ type GetStatusResponse struct {
 	AllowsParts bool `protobuf:"varint,21,opt,name=allows_parts,json=allowsParts,proto3" json:"allows_parts,omitempty"`
 	// The prefixes that are standbys, and those that were promoted lately.
 	Standbys []*Standby `protobuf:"bytes,40,rep,name=standbys,proto3" json:"standbys,omitempty"`
-	// Partitions that have an owner, but commit no write until a replica has caught up. Owners of
-	// releases before 0.11.0 report none.
+	// Partitions that have an owner, but commit no write until a replica has caught up.
 	StalledPartitions uint32 `protobuf:"varint,22,opt,name=stalled_partitions,json=stalledPartitions,proto3" json:"stalled_partitions,omitempty"`
 	// The answering node is no member yet, but has found that its cluster exists. `waiting_for` says
-	// why it is not taken in. Releases before 0.12.0 leave this false.
+	// why it is not taken in.
 	AwaitsAdmission bool `protobuf:"varint,23,opt,name=awaits_admission,json=awaitsAdmission,proto3" json:"awaits_admission,omitempty"`
 	// See Admin.SetPreference. At most one is set.
 	PreferredNode string `protobuf:"bytes,24,opt,name=preferred_node,json=preferredNode,proto3" json:"preferred_node,omitempty"`
 	PreferredZone string `protobuf:"bytes,25,opt,name=preferred_zone,json=preferredZone,proto3" json:"preferred_zone,omitempty"`
-	// The node heeds GetStatusRequest.check_paths. From feature level 10 on.
+	// The node heeds GetStatusRequest.check_paths.
 	ChecksPaths   bool `protobuf:"varint,26,opt,name=checks_paths,json=checksPaths,proto3" json:"checks_paths,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -996,8 +994,7 @@ type NodeLoad struct {
 	// A part of the node is too slow, or was in the last seconds. The node gives up ownership
 	// meanwhile.
 	DiskStalled bool `protobuf:"varint,10,opt,name=disk_stalled,json=diskStalled,proto3" json:"disk_stalled,omitempty"`
-	// What is stalled, for display: "writes to its log take too long". Releases before 0.12.0 leave
-	// it empty, and notice only a stall of the log.
+	// What is stalled, for display: "writes to its log take too long".
 	StallCause string `protobuf:"bytes,32,opt,name=stall_cause,json=stallCause,proto3" json:"stall_cause,omitempty"`
 	// How the process was started: "systemd", "kubernetes", "container", "background" or "shell".
 	// Empty: not reported.
@@ -1015,8 +1012,8 @@ type NodeLoad struct {
 	// Unset until one of the node's replicas takes part in a transaction, or a request waits.
 	Locks *Locks `protobuf:"bytes,16,opt,name=locks,proto3" json:"locks,omitempty"`
 	// Within one response, nodes with the same number have the same access rules in effect, or the
-	// same users for Redis clients. 0: not known, because the node is not up, or it or the answering
-	// node runs a release before 0.10.0. A node without a port for Redis clients has no users.
+	// same users for Redis clients. 0: not known, because the node is not up. A node without a port
+	// for Redis clients has no users.
 	RulesVariant uint32 `protobuf:"varint,17,opt,name=rules_variant,json=rulesVariant,proto3" json:"rules_variant,omitempty"`
 	UsersVariant uint32 `protobuf:"varint,18,opt,name=users_variant,json=usersVariant,proto3" json:"users_variant,omitempty"`
 	// The node's last reload of its cluster file failed, so it keeps its earlier settings.
@@ -1034,17 +1031,17 @@ type NodeLoad struct {
 	// higher one (kvd --max-feature-level). 0: it holds no upgrade open.
 	HeldFeatureLevel uint32 `protobuf:"varint,29,opt,name=held_feature_level,json=heldFeatureLevel,proto3" json:"held_feature_level,omitempty"`
 	// The revision of the access policy that the node enforces and has on disk. 0: the node does not
-	// use mutual TLS, or runs a release without Admin.SetAccess.
+	// use mutual TLS.
 	AccessRevision uint32 `protobuf:"varint,25,opt,name=access_revision,json=accessRevision,proto3" json:"access_revision,omitempty"`
 	// The revision of the standbys that the node enforces and has on disk. 0: none, or not known.
 	StandbyRevision uint32 `protobuf:"varint,45,opt,name=standby_revision,json=standbyRevision,proto3" json:"standby_revision,omitempty"`
 	// The node's cluster file has other rules or users than the cluster holds, which have no effect.
 	IgnoresFileAccess bool `protobuf:"varint,26,opt,name=ignores_file_access,json=ignoresFileAccess,proto3" json:"ignores_file_access,omitempty"`
 	// The estimated bytes of snapshots and log that the node has yet to receive, and how fast they
-	// shrank in the last 10 s. Both are 0 if the node has caught up. Releases before 0.11.0 count none.
+	// shrank in the last 10 s. Both are 0 if the node has caught up.
 	CatchUpBytes          uint64 `protobuf:"varint,30,opt,name=catch_up_bytes,json=catchUpBytes,proto3" json:"catch_up_bytes,omitempty"`
 	CatchUpBytesPerSecond uint64 `protobuf:"varint,31,opt,name=catch_up_bytes_per_second,json=catchUpBytesPerSecond,proto3" json:"catch_up_bytes_per_second,omitempty"`
-	// At most 8 of each kind. Releases before 0.13.0 report none.
+	// At most 8 of each kind.
 	Incidents     []*Incident `protobuf:"bytes,34,rep,name=incidents,proto3" json:"incidents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

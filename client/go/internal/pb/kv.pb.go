@@ -1580,7 +1580,7 @@ func (x *KeyRange) GetEnd() []byte {
 }
 
 // A condition on all keys of a range, as they are before the transaction's own writes. It needs the
-// right to scan the range. NODE_TOO_OLD below feature level 10.
+// right to scan the range.
 type RangeCheck struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required.
@@ -2088,9 +2088,9 @@ type ReadRequest struct {
 	Keys [][]byte `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Return only the versions.
 	OmitValues bool `protobuf:"varint,2,opt,name=omit_values,json=omitValues,proto3" json:"omit_values,omitempty"`
-	// Wait for a turn at the keys, and then keep later writers waiting until the caller's Transact, for
-	// about 300 ms at most. This avoids conflicts but guarantees nothing, so the Transact must still check
-	// versions. Needs write permission. Ignored below feature level 7.
+	// Wait for a turn at the keys, and then keep later writers waiting until the caller's Transact,
+	// for about 300 ms at most. This avoids conflicts but guarantees nothing, so the Transact must
+	// still check versions. Needs write permission.
 	Reserve bool `protobuf:"varint,3,opt,name=reserve,proto3" json:"reserve,omitempty"`
 	// ReadResponse.reservation of an earlier read. With `reserve`, the read keeps that place in the
 	// queues. Without it, the read ends the reservation of its keys.
@@ -2269,7 +2269,7 @@ type CutResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Opaque, one for each partition, for ReadPartitionRequest.cut.
 	Tokens [][]byte `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
-	// One for each partition. Nodes before release 0.11.0 send none.
+	// One for each partition.
 	States        []*CutResponse_State `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2435,18 +2435,15 @@ type ScanRequest struct {
 	Consistency Consistency      `protobuf:"varint,8,opt,name=consistency,proto3,enum=kvd.goclient.Consistency" json:"consistency,omitempty"`
 	// Only the keys of this partition. This is the cheapest way to read everything.
 	Partition *uint32 `protobuf:"varint,9,opt,name=partition,proto3,oneof" json:"partition,omitempty"`
-	// In descending order. The range means the same, and all pages have the same direction. NODE_TOO_OLD
-	// below feature level 7. Earlier releases ignore this field, so check ScanResponse.reverse.
+	// In descending order. The range means the same, and all pages have the same direction.
 	Reverse bool `protobuf:"varint,10,opt,name=reverse,proto3" json:"reverse,omitempty"`
 	// See "Parts" above.
 	AcceptsParts bool `protobuf:"varint,11,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	// Read from this snapshot. The range must lie within its ranges, and the scan may not be stale.
 	// NOT_FOUND means that the snapshot is lost: it was released, is a minute idle or ten minutes old
-	// (one on a full disk), or an owner has changed. Earlier releases ignore this field, so check
-	// ScanResponse.of_snapshot.
+	// (one on a full disk), or an owner has changed.
 	Snapshot []byte `protobuf:"bytes,12,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
-	// Return ScanResponse.stamp. Not allowed with `partition` or WANT_COUNT. NODE_TOO_OLD below feature
-	// level 10. Earlier releases ignore this field, and return no stamp.
+	// Return ScanResponse.stamp. Not allowed with `partition` or WANT_COUNT.
 	WantStamp     bool `protobuf:"varint,13,opt,name=want_stamp,json=wantStamp,proto3" json:"want_stamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3033,15 +3030,13 @@ type WatchRequest struct {
 	OmitValues bool `protobuf:"varint,5,opt,name=omit_values,json=omitValues,proto3" json:"omit_values,omitempty"`
 	// A response is sent at least this often, without events if there are none. 0: 60 s. At least 100.
 	ProgressMs uint32 `protobuf:"varint,6,opt,name=progress_ms,json=progressMs,proto3" json:"progress_ms,omitempty"`
-	// Refuse with HISTORY_LOST instead of restarting, if the cluster may lack changes that `resume` has
-	// seen: it was started from old copies of its data, or is another cluster. NODE_TOO_OLD below
-	// feature level 7. Earlier releases ignore this field, so check WatchResponse.strict.
+	// Refuse with HISTORY_LOST instead of restarting, if the cluster may lack changes that `resume`
+	// has seen: it was started from old copies of its data, or is another cluster.
 	Strict bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
 	// See "Parts" above.
 	AcceptsParts bool `protobuf:"varint,8,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	// End a response only at a state that the watched keys have had, each later than the one before.
-	// The events of a transaction are then never in two responses. NODE_TOO_OLD below feature level 10.
-	// Earlier releases ignore this field, so check WatchResponse.atomic.
+	// The events of a transaction are then never in two responses.
 	Atomic        bool `protobuf:"varint,9,opt,name=atomic,proto3" json:"atomic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3432,8 +3427,8 @@ func (*KeyWrite_Delete) Descriptor() ([]byte, []int) {
 	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 1}
 }
 
-// Without `expiry` the key keeps its expiry time. In a batch it needs feature level 7, and returns
-// no sum. If it fails there with BAD_REQUEST, no item is written.
+// Without `expiry` the key keeps its expiry time. In a batch it returns no sum. If it fails there
+// with BAD_REQUEST, no item is written.
 type KeyWrite_Increment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unset: 1.
@@ -3563,8 +3558,8 @@ func (*KeyWrite_Check) Descriptor() ([]byte, []int) {
 }
 
 // Like Put, but the key has parts afterwards. At most 4 MiB, of which each part takes 13 bytes
-// beside its value. NODE_TOO_OLD below feature level 7. Without `keep_parts` it fails with
-// BAD_REQUEST, field "large_collections", if that setting of the cluster forbids parts.
+// beside its value. Without `keep_parts` it fails with BAD_REQUEST, field "large_collections", if
+// that setting of the cluster forbids parts.
 type KeyWrite_Edit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Value []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
