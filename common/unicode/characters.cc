@@ -40,4 +40,10 @@ bool IsInvisible(char32_t code) {
   }
 }
 
+bool HasComposedForm(char32_t first, char32_t second) {
+  std::array codes = {static_cast<utf8proc_int32_t>(first), static_cast<utf8proc_int32_t>(second)};
+  const auto options = static_cast<utf8proc_option_t>(UTF8PROC_COMPOSE | UTF8PROC_STABLE);
+  return utf8proc_normalize_utf32(codes.data(), std::ssize(codes), options) == 1;
+}
+
 }  // namespace kvd

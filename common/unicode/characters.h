@@ -32,4 +32,8 @@ void AppendCharacter(char32_t code, std::string& out);
 // direction marks, variation selectors and unassigned code points.
 [[nodiscard]] bool IsInvisible(char32_t code);
 
+// True if Unicode has a single character that means and looks the same as the two together. File
+// names from macOS, for example, have Korean syllables and Japanese kana in such parts.
+[[nodiscard]] bool HasComposedForm(char32_t first, char32_t second);
+
 }  // namespace kvd

@@ -17,8 +17,7 @@ namespace kvd::kvctl {
 [[nodiscard]] StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text);
 
 // Parses "2030-01-31T12:00:00Z", or the same with an offset such as +01:00. Must be after 1970.
-// As in logs, it may have a fraction of a second or no seconds, a space for the T, and UTC for the
-// Z.
+// It may have a fraction of a second or no seconds, a space for the T, and UTC for the Z.
 [[nodiscard]] StatusOr<UnixMillis> ParseTimestamp(const std::string& text);
 
 // "2030-01-31T12:00:00Z".

@@ -13,6 +13,7 @@ namespace {
 
 struct Character {
   char32_t code = 0;
+  char32_t previous = 0;  // The code of the character before this one, if any.
   std::string_view bytes;
   std::string_view following;
   bool is_first = false;
@@ -23,12 +24,14 @@ template <typename Visit>
 void ForEachCharacter(std::string_view text, const Visit& visit) {
   constexpr char32_t kControl = 0x80;
   const bool is_utf8 = IsUtf8(text);
+  char32_t previous = 0;
   for (size_t at = 0; at < text.size();) {
     const auto lead = static_cast<unsigned char>(text[at]);
     const auto [code, size] = is_utf8 && lead >= 0x80
                                   ? FirstCharacter(text.substr(at))
                                   : Utf8Character{std::min<char32_t>(lead, kControl), 1};
-    visit(Character{code, text.substr(at, size), text.substr(at + size), at == 0});
+    visit(Character{code, previous, text.substr(at, size), text.substr(at + size), at == 0});
+    previous = code;
     at += size;
   }
 }
@@ -70,11 +73,12 @@ bool ChangesTerminal(const Character& c) {
          (c.code >= 0x2066 && c.code <= 0x2069);
 }
 
-// Combining accents count too, because "e" with one looks the same as the single character U+00E9.
-// Other combining marks stay, because scripts such as Devanagari and Thai cannot do without them.
+// Whether a reader would miss `c`: it is invisible, or an accent, or merges with the character
+// before it. Other combining marks stay, because scripts such as Devanagari and Thai need them.
 bool HasNoShape(const Character& c) {
   if (c.code == ' ') return c.is_first || c.following.empty();
-  return (c.code >= 0x0300 && c.code <= 0x036F) || IsInvisible(c.code);
+  return (c.code >= 0x0300 && c.code <= 0x036F) || IsInvisible(c.code) ||
+         HasComposedForm(c.previous, c.code);
 }
 
 }  // namespace

@@ -44,6 +44,12 @@ TEST(EscapeTest, ATerminalShowsWhatHasNoShape) {
   EXPECT_EQ(KeyOnTerminal("हिन्दी น้ำ"), "हिन्दी น้ำ") << "these scripts need their combining marks";
 }
 
+TEST(EscapeTest, ADecomposedCharacterDoesNotLookLikeTheComposedOne) {
+  EXPECT_EQ(KeyOnTerminal("\u304c \ud558"), "\u304c \ud558");
+  EXPECT_EQ(KeyOnTerminal("\u304b\u3099"), "\u304b\\xe3\\x82\\x99");
+  EXPECT_EQ(KeyOnTerminal("\u1112\u1161"), "\u1112\\xe1\\x85\\xa1");
+}
+
 TEST(EscapeTest, TextKeepsItsLinesAndCannotOverwriteThem) {
   EXPECT_EQ(TextOnTerminal("a\tb\r\nc\n"), "a\tb\r\nc\n");
   EXPECT_EQ(TextOnTerminal("a\rb\x1b[2J\u009b"), R"(a\x0db\x1b[2J\xc2\x9b)");
