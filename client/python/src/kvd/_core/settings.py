@@ -4,6 +4,7 @@ import ipaddress
 import math
 import os
 import re
+import uuid
 from collections.abc import Iterable
 
 import grpc
@@ -91,9 +92,12 @@ def _timeout_of_environment() -> float | None:
 def _parse_cluster_id(text: str) -> bytes:
     if not isinstance(text, str):
         raise wrong_type("cluster_id", text, "a str")
-    if not re.fullmatch(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", text.lower()):
-        raise ValueError(f"cluster_id {text!r} is not a UUID; kvctl ping -o json shows the id")
-    return bytes.fromhex(text.replace("-", ""))
+    try:
+        return uuid.UUID(text).bytes
+    except ValueError:
+        raise ValueError(
+            f"cluster_id {text!r} is not a UUID; kvctl ping -o json shows the id"
+        ) from None
 
 
 def _split(endpoints: str | Iterable[str]) -> list[str]:
