@@ -151,7 +151,7 @@ class Acquisition:
                     if held_value(holder) == self._value:
                         return await self._give_back(holder.version)
         except Error as error:
-            self._polls = error.reason in ("NODE_TOO_OLD", "OVERLOADED")
+            self._polls = error.reason == "OVERLOADED"
             if not self._polls:
                 raise
         finally:

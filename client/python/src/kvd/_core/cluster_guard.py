@@ -1,6 +1,6 @@
-"""Decides which connections of a client lead to its cluster. Thread-safe.
+"""Decides which connections a client may use. Thread-safe.
 
-proto/README.md has the rules, under "Keeping to one cluster".
+proto/README.md has the rules, under "Keeping to one cluster" and "Refusing an old node".
 """
 
 import contextlib
@@ -16,6 +16,7 @@ from .settings import Settings
 from .status import is_outage
 
 _SURVEY_TIMEOUT = 1.5
+_LOWEST_LEVEL = 10
 
 
 async def ping(link: Link, seconds: float) -> PingResponse:
@@ -49,16 +50,18 @@ class ClusterGuard:
         """Returns None to admit the node. A text says why it counts as unreachable."""
         found = node.cluster_id
         if address not in self._endpoints:  # Behind a tunnel, learned addresses lead elsewhere.
-            return None if found and found == self._id else "is a node of another cluster"
+            is_ours = found and found == self._id
+            return _check_level(address, node) if is_ours else "is a node of another cluster"
         if not found:
-            return None if self._follows_any else _not_founded(address)
+            too_old = _check_level(address, node)
+            return too_old or (None if self._follows_any else _not_founded(address))
         with self._runtime.mutex:
             if not self._id or self._follows_any:
                 self._move_to(node)
             if found == self._id:
                 self._have_led_to_it.add(address)
                 self._lead_elsewhere.discard(address)
-                return None
+                return _check_level(address, node)
             may_be_successor = node.cluster == self._name or address in self._have_led_to_it
             if self._settings.cluster_id or not may_be_successor:
                 self._lead_elsewhere.add(address)
@@ -96,6 +99,18 @@ class ClusterGuard:
                 return (await ping(link, _SURVEY_TIMEOUT)).cluster_id == cluster_id
             except (CallError, DecodeError):
                 return link.is_closed  # A fork has closed it, which says nothing about the node.
+
+
+def _check_level(address: str, node: PingResponse) -> RefusedError | None:
+    """Refuses a node that may silently ignore options that it does not know."""
+    if node.feature_level >= _LOWEST_LEVEL:
+        return None
+    return RefusedError(
+        f"{address} runs kvd {node.version} at feature level {node.feature_level}, but this client "
+        f"needs level {_LOWEST_LEVEL}; upgrade every node to 0.13.0 and finish an upgrade that is "
+        "held open, or use a client of the node's release",
+        reason="NODE_TOO_OLD",
+    )
 
 
 def _not_founded(address: str) -> RefusedError:

@@ -31,7 +31,6 @@ _RING_GOOD_FOR = 60.0
 _LOOK_EVERY = 5.0  # At an endpoint without a connection, which may be the owner of keys.
 _LOOK_FOR = 1.0
 _MOST_UNATTENDED_PATIENCE = 4  # A fork waits for a Ping.
-_LEVEL_OF_BASES = 5
 _BUSY_USERS = 4
 _BUSY_SILENCE = 0.03  # Calls also pile up at a node that hangs.
 
@@ -350,7 +349,7 @@ class Nodes:
         if not is_spare and (is_ring_old or not connection.is_greeted):
             with contextlib.suppress(DisconnectedError):
                 await self.learn(connection.link, began + seconds - now())
-        if node.base or node.feature_level < _LEVEL_OF_BASES:  # Otherwise it is still joining.
+        if node.base:  # Otherwise it is still joining.
             connection.base, connection.base_at = node.base, began
         self._failed_at.pop(connection.address, None)
         is_endpoint = connection.address in self._settings.endpoints

@@ -67,10 +67,9 @@ class Reader:
             await self._first_answer.wait(min(self.time_left(), 3600))
         try:
             response = await self._send(keys, reserve=True, reservation=self.reservation)
-            self.reservation = response.reservation or self.reservation
+            self.reservation = response.reservation
         finally:
             self._first_answer.set()
-        self.may_reserve &= bool(response.reservation)  # An older cluster ignores `reserve`.
         if response.contended:
             self.caller.hot_keys.add(keys, now())
         else:

@@ -18,7 +18,7 @@ async def wait_ready(caller: Caller, timeout: float) -> None:
         try:
             return await probe(caller, max(deadline - now(), _PAUSE))
         except Error as error:
-            if probe is _scan and error.reason in ("PERMISSION_DENIED", "NODE_TOO_OLD"):
+            if probe is _scan and error.reason == "PERMISSION_DENIED":
                 probe = _check_ring
                 continue
             if not caller.guard.is_worth_waiting(error) or has_tls_failed(error):

@@ -58,7 +58,8 @@ class Retry:
 
     def on_unreachable(self, address: str, why: str, refusal: RefusedError | None = None) -> None:
         """Notes an address to which nothing was sent. `refusal` is that of the `ClusterGuard`."""
-        self._not_admitted = refusal or self._not_admitted
+        if refusal and not self._has_met_old_node():
+            self._not_admitted = refusal
         self.passed_over.add(address)
         if why == "no answer":
             self._slow_down()
@@ -74,6 +75,7 @@ class Retry:
         if not has_connected and "no answer" not in whys:
             # A balancer that closes the connection may have a live target too.
             self.is_over = whys == {"connection refused"} or self._rounds >= _MOST_FIRST_ROUNDS
+        self.is_over |= self._has_met_old_node() and self._last is None
         return self.back_off()
 
     def back_off(self) -> float:
@@ -107,6 +109,9 @@ class Retry:
         if isinstance(last, TimedOutError):
             return TimedOutError(f"no answer after {format_seconds(self._timeout)} ({last})")
         return UnreachableError(f"no endpoint answered: {last}")
+
+    def _has_met_old_node(self) -> bool:
+        return self._not_admitted is not None and self._not_admitted.reason == "NODE_TOO_OLD"
 
     def _slow_down(self) -> None:
         self.patience = min(2 * self.patience, 64)

@@ -2,7 +2,6 @@
 
 from typing import Any, Self
 
-from ..errors import RefusedError
 from ..results import Entry, Page
 from ..v1 import kv_pb2 as pb
 from .arguments import Data, Range, Seconds, to_bytes, to_limit, to_range
@@ -87,16 +86,6 @@ class Scan:
         request = self._request
         request.limit = min(self._left, MAX_STAMPED_KEYS if request.want_stamp else _PAGE_ENTRIES)
         page = await self._caller.read("scan", request, self._timeout)
-        for is_asked, is_confirmed, what in (
-            (request.reverse, page.reverse, "in reverse"),
-            (request.snapshot, page.of_snapshot, "a snapshot"),
-            (request.want_stamp, page.stamp, "in a transaction"),
-        ):
-            if is_asked and not is_confirmed:
-                raise RefusedError(
-                    f"a node runs a release that cannot scan {what}; upgrade kvd on every node",
-                    reason="NODE_TOO_OLD",
-                )
         self.stamps += [page.stamp] if page.stamp else []
         self._request.after = page.next
         self._left -= len(page.entries)

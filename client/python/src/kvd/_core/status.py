@@ -11,11 +11,6 @@ from .runtime import CallError
 
 CANNOT_SERVE = frozenset({"NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER"})
 MOVE_ON = CANNOT_SERVE | {"OVERLOADED"}
-_RELEASED_ENDINGS = (
-    " this node knows",
-    " later version than this node",
-    " has no increments; send it by itself",
-)
 _TLS_FAILURE = re.compile(
     "CERTIFICATE_VERIFY_FAILED|WRONG_VERSION_NUMBER|_ALERT_|Ssl handshake failed"
     "|Hostname Verification|not in peer certificate"
@@ -66,10 +61,9 @@ def why_no_greeting(status: CallError, *, tls: bool) -> str:
 
 
 def _is_unknown_to_node(error: Error | None) -> bool:
-    """Nodes up to release 0.9.0 say it only in their message."""
-    if error is None or error.reason != "BAD_REQUEST":
-        return False
-    return "unknown_to_node" in error.metadata or str(error).endswith(_RELEASED_ENDINGS)
+    return (
+        error is not None and error.reason == "BAD_REQUEST" and "unknown_to_node" in error.metadata
+    )
 
 
 def _from_details(status: CallError) -> Error | None:

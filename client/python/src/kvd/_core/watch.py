@@ -8,7 +8,7 @@ from typing import Any
 from google.protobuf.message import DecodeError
 from grpc import StatusCode
 
-from ..errors import Error, RefusedError, UnreachableError
+from ..errors import Error, UnreachableError
 from ..results import Event, Update
 from ..v1 import kv_pb2 as pb
 from . import callbacks
@@ -67,7 +67,6 @@ class _Call:
         self.connection = connection
         self.stream = stream
         self.began = now()
-        self.is_strict = self.is_atomic = False  # As the node has confirmed.
         self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
         self._events: list[Event] = []
         self._has_values = has_values
@@ -88,7 +87,6 @@ class _Call:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
             return None
-        self.is_strict, self.is_atomic = response.strict, response.atomic
         events, self._events = self._events, []
         times = {partition: ms / 1000 for partition, ms in response.times_ms.items()}
         return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000, times)
@@ -149,6 +147,8 @@ class Session:
         self._outage_since = math.inf
         self._cause: Error | None = None
         self._wrong_cluster: Error | None = None
+        self._too_old: Error | None = None
+        self._has_called = False  # Whether a call has failed in this round over the nodes.
         self._passed_over: set[str] = set()
         self._pause = 0.0
 
@@ -156,7 +156,8 @@ class Session:
         self._passed_over.clear()
         self._pause = min(max(2 * self._pause, 0.05), 1)
         self._call_at = now() + self._pause * jitter(0.5, 1)
-        refusal, self._wrong_cluster = self._wrong_cluster, None
+        refusal = (None if self._has_called else self._too_old) or self._wrong_cluster
+        self._too_old, self._wrong_cluster, self._has_called = None, None, False
         if refusal and not self.may_pass(refusal):
             raise refusal
         if self._cause and self._timeout > _REPORT_WITHIN:
@@ -187,6 +188,9 @@ class Session:
             if not isinstance(why, (NoGreetingError, CallError)):
                 raise
             refusal = why.refusal if isinstance(why, NoGreetingError) else None
+            if refusal and refusal.reason == "NODE_TOO_OLD":  # Another node may be upgraded.
+                self._too_old = refusal
+                return self._passed_over.add(connection.address)
             error = refusal or UnreachableError(f"no endpoint answered: {connection.address} {why}")
         else:
             call = _Call(nodes, connection, stream, has_values=not self._request.omit_values)
@@ -204,16 +208,13 @@ class Session:
         except CallError as status:
             error = translate(status, call.connection.address, writes=False)
         else:
-            for option, is_confirmed in ("strict", call.is_strict), ("atomic", call.is_atomic):
-                if update and getattr(self._request, option) and not is_confirmed:
-                    self.hang_up()
-                    raise _ignores(option, call.connection.address)
             if update:
                 self._resume, self._most_silence = update.resume, _SILENCE
                 if update.caught_up or now() - call.began > _STEADY_AFTER:
                     self._end_outage()
             return update
         self.hang_up(is_broken=error.reason is None)
+        self._has_called = True
         if not self.closed.is_set:
             self._on_failure(error, call.connection.address, call.silence)
         return None
@@ -276,13 +277,6 @@ class BaseWatch:
                 if not self._session.may_pass(error):
                     raise
                 await callbacks.call(self._on_outage, error)
-
-
-def _ignores(option: str, address: str) -> RefusedError:
-    return RefusedError(
-        f"the release of {address} has no {option} watches; upgrade the cluster",
-        reason="NODE_TOO_OLD",
-    )
 
 
 def _event_of(event: Any, has_values: bool) -> Event:

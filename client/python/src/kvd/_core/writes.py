@@ -68,7 +68,6 @@ class Item:
     def __init__(self, action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> None:
         self.key = to_key(key)
         self._bytes = len(self.key) + len(fields.get("value", b""))
-        # Every release knows this older form, as it does the calls of `request`.
         if action in ("put", "delete") and _is_plain(terms):
             self._message = _make(pb.BatchItem, self.key, terms, **{action: fields})
         else:
