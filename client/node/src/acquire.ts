@@ -167,7 +167,7 @@ export class Acquisition {
     try {
       return (await this.#wait.race(this.#watch(stop.signal))) ?? false;
     } catch (error) {
-      if (!refusedWith(error, "NODE_TOO_OLD", "OVERLOADED")) throw error;
+      if (!refusedWith(error, "OVERLOADED")) throw error;
       this.#polls = true;
       return false;
     } finally {

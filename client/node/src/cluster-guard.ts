@@ -1,5 +1,5 @@
-// Decides which connections of a client lead to its cluster. proto/README.md has the rules, under
-// "Keeping to one cluster".
+// Decides which connections a client may use. proto/README.md has the rules, under "Keeping to one
+// cluster" and "Refusing an old node".
 
 import { Budget } from "./budget";
 import { Connection, NodeState } from "./connection";
@@ -9,6 +9,7 @@ import type { Endpoint, Settings } from "./settings";
 import type { Trouble } from "./status";
 
 const SURVEY_TIMEOUT = 1500;
+const LOWEST_LEVEL = 10;
 
 /** Behind a tunnel it is normal that the members' own addresses lead elsewhere. */
 const ELSEWHERE: Trouble = { why: "belongs to another cluster", isLasting: true };
@@ -55,15 +56,15 @@ export class ClusterGuard {
   troubleWith(connection: Connection): Trouble | undefined {
     const { address, clusterId, clusterName } = connection;
     if (!this.#endpoints.has(address)) {
-      return clusterId && clusterId === this.#id ? undefined : ELSEWHERE;
+      return clusterId && clusterId === this.#id ? checkLevel(connection) : ELSEWHERE;
     }
     const followsAny = this.#endpoints.size === 1 && !this.#isPinned;
-    if (!clusterId) return followsAny ? undefined : notFounded(address);
+    if (!clusterId) return checkLevel(connection) ?? (followsAny ? undefined : notFounded(address));
     if (clusterId !== this.#id && (!this.#id || followsAny)) this.#moveTo(connection);
     if (clusterId === this.#id) {
       this.#haveLedToIt.add(address);
       this.#leadElsewhere.delete(address);
-      return undefined;
+      return checkLevel(connection);
     }
     if (this.#isPinned || (clusterName !== this.#name && !this.#haveLedToIt.has(address))) {
       this.#leadElsewhere.add(address);
@@ -103,6 +104,16 @@ export class ClusterGuard {
       connection?.retire();
     }
   }
+}
+
+/** Refuses a node that may silently ignore options that it does not know. */
+function checkLevel({ address, version, featureLevel }: Connection): Trouble | undefined {
+  if (featureLevel >= LOWEST_LEVEL) return undefined;
+  const why =
+    `runs kvd ${version} at feature level ${featureLevel}, but this client needs level ` +
+    `${LOWEST_LEVEL}; upgrade every node to 0.13.0 and finish an upgrade that is held open, or ` +
+    "use a client of the node's release";
+  return { why, isLasting: true, refusal: new RefusedError(`${address} ${why}`, "NODE_TOO_OLD") };
 }
 
 function notFounded(address: string): Trouble {

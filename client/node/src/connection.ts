@@ -24,7 +24,6 @@ import { fromCall } from "./status";
 import { SendWindow } from "./window";
 
 const BASE_LIFETIME = 9000;
-const LEVEL_WITH_BASES = 5;
 
 const CHANNEL: grpc.ChannelOptions = {
   "grpc.enable_channelz": 0,
@@ -94,6 +93,8 @@ export class Connection {
   /** Empty while the node is in no cluster. */
   clusterId = "";
   clusterName = "";
+  version = "";
+  featureLevel = 0;
   ring: GetRingResponse | undefined;
   /** For the ids of new writes, unless `isStale`. */
   base = 0n;
@@ -205,7 +206,9 @@ export class Connection {
     this.base = ping.base;
     this.clusterId = formatUuid(ping.clusterId);
     this.clusterName = ping.cluster;
-    const isJoining = ping.base === 0n && ping.featureLevel >= LEVEL_WITH_BASES;
+    this.version = ping.version;
+    this.featureLevel = ping.featureLevel;
+    const isJoining = ping.base === 0n;
     if (!isJoining) this.#freshUntil = askedAt + BASE_LIFETIME;
   }
 

@@ -190,8 +190,10 @@ export class Engine {
   async #connect(retry: Retry, budget: Budget): Promise<Connection | undefined> {
     const connection = await this.nodes.connect(retry.passedOver, budget);
     if (connection) return connection;
-    const isHopeless = this.nodes.isHopelessSince(budget.begun);
-    await budget.sleep(retry.onRoundOver(this.nodes.unreachable(), isHopeless));
+    const why = this.nodes.unreachable();
+    const isTooOld = refusedWith(why, "NODE_TOO_OLD") && !retry.isUnanswered;
+    const isHopeless = isTooOld || this.nodes.isHopelessSince(budget.begun);
+    await budget.sleep(retry.onRoundOver(why, isHopeless));
     return undefined;
   }
 

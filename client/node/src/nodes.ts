@@ -115,9 +115,14 @@ export class Nodes {
     return !this.#current && [...this.#places.values()].some(rejects);
   }
 
-  /** Why connect() has found no node. */
+  /** Why connect() has found no node. NODE_TOO_OLD only if no node at all was admitted. */
   unreachable(): UnreachableError | RefusedError {
-    const refusal = [...this.#places.values()].find((at) => at.failure?.refusal)?.failure?.refusal;
+    const failures = [...this.#places.values()].map((at) => at.failure);
+    const refusals = failures.flatMap((failure) => failure?.refusal ?? []);
+    const isTooOld = ({ reason }: RefusedError) => reason === "NODE_TOO_OLD";
+    const refusal =
+      (failures.every(Boolean) ? refusals.find(isTooOld) : undefined) ??
+      refusals.find((each) => !isTooOld(each));
     if (refusal) return new RefusedError(refusal.message, refusal.reason, refusal.metadata);
     const whys = [...this.#places].map(([name, at]) => `${name} ${(at.failure ?? NO_ANSWER).why}`);
     return new UnreachableError(`no endpoint answered: ${whys.join(", ")}`);

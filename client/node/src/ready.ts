@@ -23,8 +23,9 @@ export async function waitReady(nodes: Nodes, budget: Budget): Promise<void> {
       cause = state ?? cause;
       asked.add(connection.address);
     } else {
-      if (nodes.rejectsTlsSince(budget.begun)) throw nodes.unreachable();
-      if (nodes.guard.rejectsAllEndpoints && nodes.isHopelessSince(budget.begun)) {
+      const isWrongCluster = nodes.guard.rejectsAllEndpoints && nodes.isHopelessSince(budget.begun);
+      const isTooOld = refusedWith(nodes.unreachable(), "NODE_TOO_OLD");
+      if (isWrongCluster || isTooOld || nodes.rejectsTlsSince(budget.begun)) {
         throw nodes.unreachable();
       }
       if (asked.size === 0) cause = undefined;
@@ -78,7 +79,7 @@ async function confirmByScan(connection: Connection, budget: Budget): Promise<vo
   try {
     await connection.pipeline.send(scanOfFirstKey(), SCAN_SILENCE_LIMIT, budget);
   } catch (error) {
-    if (!refusedWith(error, "PERMISSION_DENIED", "NODE_TOO_OLD")) throw error;
+    if (!refusedWith(error, "PERMISSION_DENIED")) throw error;
   }
 }
 

@@ -36,7 +36,7 @@ export class HotKeys {
 /** The place of one call in the queues of its keys, through all of its runs. */
 export class Reservation {
   token: Buffer = EMPTY;
-  /** False once the cluster has ignored or denied a reservation. */
+  /** False once the cluster has denied a reservation. */
   isPossible = true;
   #first: Promise<unknown> | undefined;
 
@@ -75,8 +75,7 @@ export class Reservation {
     const read = operations.read(keys, { reserve: true, reservation: this.token });
     try {
       const { entries, reservation, contended } = await this.engine.run(read, this.budget);
-      if (reservation.length > 0) this.token = reservation;
-      else this.isPossible = false;
+      this.token = reservation;
       if (contended) this.hotKeys.add(keys);
       else this.hotKeys.forget(keys);
       return entries;

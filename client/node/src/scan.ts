@@ -1,11 +1,9 @@
 // Reads a range page by page. Only one page is held, and the next one is fetched meanwhile.
 
 import type { Engine } from "./engine";
-import { quote } from "./errors";
 import { type ScanRequest, type ScanResponse, ScanRequest_Want } from "./generated/kvd/v1/kv";
 import { CALL, EMPTY, checkOptions, toBytes, toFlag, toRange } from "./input";
 import { type Operation, consistencyOf, expect, toEntry } from "./operations";
-import { tooOld } from "./status";
 import type { Entry, Range, ReadOptions } from "./types";
 
 /** The timeout applies to each page. */
@@ -68,14 +66,7 @@ export function operationOf(scan: ScanRequest): Operation<ScanResponse> {
     key: scan.prefix,
     request: { scan },
     bytes: scan.prefix.length + scan.start.length + scan.end.length + scan.after.length,
-    result: (answer) => {
-      const page = expect(answer.scan);
-      const ignored = (what: string) => tooOld(`${what} ${quote(scan.prefix)}: a node`);
-      if (scan.snapshot.length > 0 && !page.ofSnapshot) throw ignored("scan of a snapshot");
-      if (scan.wantStamp && page.stamp.length === 0) throw ignored("scan in a transaction");
-      if (scan.reverse && !page.reverse) throw ignored("reverse scan");
-      return page;
-    },
+    result: (answer) => expect(answer.scan),
   };
 }
 

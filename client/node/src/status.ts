@@ -5,16 +5,7 @@ import { type KvdError, RefusedError, TimeoutError, UnreachableError } from "./e
 import { ErrorInfo, RetryInfo } from "./generated/google/rpc/error_details";
 import { Status } from "./generated/google/rpc/status";
 
-const RELEASED_ENDINGS =
-  / (this node knows|later version than this node|has no increments; send it by itself)$/;
-
-/** Nodes up to release 0.9.0 say it only in their message. */
-function isUnknownToNode({ reason, metadata }: ErrorInfo, message: string): boolean {
-  if (reason !== "BAD_REQUEST") return false;
-  return "unknown_to_node" in metadata || RELEASED_ENDINGS.test(message);
-}
-
-export function tooOld(address: string): RefusedError {
+function tooOld(address: string): RefusedError {
   const message =
     `${address} runs a release that does not know this operation or its options, and nothing ` +
     "was written; upgrade kvd on every node";
@@ -28,7 +19,7 @@ export function fromStatus({ message, details }: Status, address: string): KvdEr
   const info = packedInfo && ErrorInfo.decode(packedInfo);
   if (info?.domain !== "kvd") return brokenOff(address, message);
   if (info.reason === "OUTCOME_UNKNOWN") return new TimeoutError(message);
-  if (isUnknownToNode(info, message)) return tooOld(address);
+  if (info.reason === "BAD_REQUEST" && "unknown_to_node" in info.metadata) return tooOld(address);
   const packedRetry = detail("/google.rpc.RetryInfo");
   const delay = packedRetry && RetryInfo.decode(packedRetry).retryDelay;
   const retryAfter = delay && Number(delay.seconds) * 1000 + delay.nanos / 1e6;

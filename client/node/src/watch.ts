@@ -128,11 +128,6 @@ function toUpdate(events: WatchEvent[], last: pb.WatchResponse): WatchUpdate {
   return { ...update, times: new Map(times) };
 }
 
-function ignores(option: "strict" | "atomic", address: string): RefusedError {
-  const message = `the release of ${address} has no ${option} watches; upgrade the cluster`;
-  return new RefusedError(message, "NODE_TOO_OLD");
-}
-
 export async function* watch(
   engine: Engine,
   options: WatchOptions,
@@ -211,9 +206,7 @@ class Session {
         }
         for (const event of next.value.events) events.push(toEvent(event, this.request));
         if (next.value.more) continue;
-        const { resume, caughtUp, strict, atomic } = next.value;
-        if (this.request.strict && !strict) return ignores("strict", connection.address);
-        if (this.request.atomic && !atomic) return ignores("atomic", connection.address);
+        const { resume, caughtUp } = next.value;
         this.#onUpdate(resume, caughtUp || now() - calledAt >= STEADY_AFTER);
         yield toUpdate(events, next.value);
         events = [];
