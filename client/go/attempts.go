@@ -178,26 +178,12 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 	return answer, err
 }
 
-// checkAnswer keeps a faulty answer from being read as an absent key or a failed condition. It also
-// notices a node that has ignored an option of a scan.
+// checkAnswer keeps a faulty answer from being read as an absent key or a failed condition.
 func checkAnswer(r *request, a *answer, endpoint string) error {
 	if a.Result == nil || len(r.GetRead().GetKeys()) != len(a.GetRead().GetValues()) {
 		return errorf(ErrUnreachable, "%s answered something that does not fit", endpoint)
 	}
-	switch scan, page := r.GetScan(), a.GetScan(); {
-	case len(scan.GetSnapshot()) > 0 && !page.GetOfSnapshot():
-		return tooOld(endpoint, "scan a snapshot")
-	case scan.GetWantStamp() && len(page.GetStamp()) == 0:
-		return tooOld(endpoint, "scan in a transaction")
-	case scan.GetReverse() && !page.GetReverse():
-		return tooOld(endpoint, "scan in reverse")
-	}
 	return nil
-}
-
-func tooOld(endpoint, what string) error {
-	return &RefusedError{Reason: ReasonNodeTooOld, Endpoint: endpoint,
-		Message: endpoint + " runs a release that cannot " + what + "; upgrade kvd on every node"}
 }
 
 func (a *attempts) onError(ctx context.Context, at *connection, err error) {
@@ -244,7 +230,8 @@ func (a *attempts) onUnreachable(ctx context.Context, err error) {
 		a.unreachable = err
 	}
 	hungUp := errors.Is(err, errHungUp) && time.Since(a.began) < hangUpPatience
-	if !a.client.nodes.reached.Load() && !errors.Is(err, errSlow) && !hungUp {
+	isTooOld := hasReason(err, ReasonNodeTooOld) && !isOutage(err) && a.last == nil
+	if isTooOld || !a.client.nodes.reached.Load() && !errors.Is(err, errSlow) && !hungUp {
 		a.isFinal = true
 		return
 	}

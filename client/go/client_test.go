@@ -356,13 +356,6 @@ func TestAnAtomicReadTakesNoKeyAndAKeyTwice(t *testing.T) {
 	equal(t, len(must(c.Read(ctx, []string{key, key}))), 1)
 }
 
-func TestANodeWithoutIncrementsInBatchesIsTooOld(t *testing.T) {
-	c := openFake(t, func(*request) *answer {
-		return refuse(ReasonBadRequest, "a batch has no increments; send it by itself")
-	})
-	equal(t, hasReason(c.Commit(ctx, []Item{Increment("k", 1)}), ReasonNodeTooOld), true)
-}
-
 func TestTheHookSeesEachAttemptWithoutItsKeyAndChangesNothing(t *testing.T) {
 	captureLog(t)
 	var isUp atomic.Bool

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -24,7 +25,7 @@ const (
 	firstHandshakeLimit = time.Second
 	lastHandshakeLimit  = 4 * time.Second
 	baseGoodFor         = 10 * time.Second
-	levelOfBases        = 5
+	lowestLevel         = 10
 	windowBytes         = 4 << 20
 	mostReceivedBytes   = 32 << 20
 )
@@ -94,7 +95,7 @@ func (c *connection) connect(nodes *nodes) {
 
 func (c *connection) learnMembers(ctx context.Context, nodes *nodes) {
 	ring, err := c.ring(ctx)
-	// The node may have refused the Ping, or been in no cluster yet.
+	// The node may have been in no cluster yet.
 	if err == nil && len(c.pong.ClusterId) == 0 {
 		err = nodes.guard.admit(c, &pb.PingResponse{ClusterId: ring.ClusterId})
 	}
@@ -125,14 +126,18 @@ func (c *connection) hasEnded() bool {
 
 func (c *connection) isUsable() bool { return c.isOpened() && !c.hasEnded() }
 
-// await waits for the handshake, for a head start at most. The error says why the connection is
+func (c *connection) isTooOld() bool {
+	return !c.isOpened() && hasReason(context.Cause(c.life), ReasonNodeTooOld)
+}
+
+// await waits for the handshake, for limit at most. The error says why the connection is
 // not usable, in case it is not.
-func (c *connection) await(ctx context.Context, deadline time.Time) error {
+func (c *connection) await(ctx context.Context, limit time.Duration) error {
 	select {
 	case <-c.opened:
 	case <-c.life.Done():
 	case <-ctx.Done():
-	case <-time.After(min(headStart, time.Until(deadline))):
+	case <-time.After(limit):
 	}
 	if c.life.Err() != nil && !c.isOpened() {
 		return context.Cause(c.life)
@@ -142,8 +147,11 @@ func (c *connection) await(ctx context.Context, deadline time.Time) error {
 
 func (c *connection) open(nodes *nodes) error {
 	err := c.handshake(nodes)
-	if err == nil || nodes.guard.followsAny && as[*RefusedError](err) != nil {
+	if err == nil {
 		err = nodes.guard.admit(c, c.pong)
+	}
+	if err == nil || hasReason(err, ReasonNodeJoining) {
+		err = cmp.Or(c.checkLevel(), err)
 	}
 	if hasReason(err, ReasonNodeJoining, ReasonOverloaded) {
 		nodes.reached.Store(true) // Calls wait for such a node.
@@ -159,7 +167,19 @@ func (c *connection) open(nodes *nodes) error {
 	return nil
 }
 
-// handshake connects, and asks the node who it is. After a RefusedError the connection is intact.
+// checkLevel refuses a node that may silently ignore options that it does not know.
+// proto/README.md has the rule, under "Refusing an old node".
+func (c *connection) checkLevel() error {
+	if c.pong.FeatureLevel >= lowestLevel {
+		return nil
+	}
+	message := fmt.Sprintf("%s runs kvd %s at feature level %d, but this client needs level %d; "+
+		"upgrade every node to 0.13.0 and finish an upgrade that is held open, or use a client "+
+		"of the node's release", c.address, c.pong.Version, c.pong.FeatureLevel, lowestLevel)
+	return &RefusedError{Reason: ReasonNodeTooOld, Message: message, Endpoint: c.address}
+}
+
+// handshake connects, and asks the node who it is.
 func (c *connection) handshake(nodes *nodes) (err error) {
 	// The resolver has time limits of its own, and needs seconds to pass a dead name server.
 	host, _, _ := net.SplitHostPort(c.address)
@@ -265,7 +285,7 @@ func (c *connection) ping(ctx context.Context) (*pb.PingResponse, error) {
 	pong := &pb.PingResponse{}
 	err := c.grpc.Invoke(ctx, "/kvd.v1.Cluster/Ping", &pb.PingRequest{}, pong)
 	// A node that has not joined its cluster yet will have a base later.
-	if err == nil && (pong.Base != 0 || pong.FeatureLevel < levelOfBases) {
+	if err == nil && pong.Base != 0 {
 		c.issued.Store(&issuedBase{pong.Base, time.Now()})
 	}
 	return pong, err

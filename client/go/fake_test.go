@@ -16,6 +16,9 @@ import (
 func openFake(t *testing.T, serve func(*request) *answer) *Client {
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
 		if method, _ := grpc.MethodFromServerStream(s); method != "/kvd.v1.KV/Pipeline" {
+			if method == "/kvd.v1.Cluster/Ping" {
+				return s.SendMsg(&pb.PingResponse{FeatureLevel: lowestLevel})
+			}
 			return s.SendMsg(&pb.PingResponse{}) // An empty message fits every call.
 		}
 		for message := new(pb.PipelineRequest); s.RecvMsg(message) == nil; {

@@ -102,7 +102,7 @@ func (l *Lock) awaitAbsence(ctx context.Context, q *lockQueue) error {
 		}
 	}}
 	for update, err := range l.client.Watch(watching, watch) {
-		if hasReason(err, ReasonNodeTooOld) || errors.Is(err, ErrHasParts) || watching.Err() != nil {
+		if errors.Is(err, ErrHasParts) || watching.Err() != nil {
 			break
 		}
 		if len(update.Events) > 0 {

@@ -153,15 +153,29 @@ func (p *pool) connect(ctx context.Context, deadline time.Time, passedOver []nod
 	candidates := slices.DeleteFunc(slices.Clone(*p.nodes.all.Load()), func(n node) bool {
 		return slices.Contains(passedOver, n)
 	})
+	var dialled []*connection
 	var failures []error
 	for _, candidate := range candidates {
 		if c := p.choose(candidates); c != nil {
 			return c, nil
 		}
-		failures = append(failures, p.dial(candidate).await(ctx, deadline))
+		c := p.dial(candidate)
+		dialled = append(dialled, c)
+		failures = append(failures, c.await(ctx, min(headStart, time.Until(deadline))))
+	}
+	// An old node ends the call unless another is admitted, so the slower ones get their full time.
+	old := slices.IndexFunc(dialled, (*connection).isTooOld)
+	isTooOld := old >= 0 && len(passedOver) == 0
+	for _, c := range dialled {
+		if isTooOld && p.choose(candidates) == nil {
+			c.await(ctx, time.Until(deadline))
+		}
 	}
 	if c := p.choose(candidates); c != nil {
 		return c, nil
+	}
+	if isTooOld {
+		return nil, context.Cause(dialled[old].life)
 	}
 	return nil, p.nobodyAnswered(failures)
 }
@@ -233,7 +247,7 @@ func (p *pool) insteadOf(other *connection) *connection {
 }
 
 // nobodyAnswered lists why each node failed. The result matches the kinds of these failures.
-// It is an outage, unless a certificate was refused or no endpoint leads to the pinned cluster.
+// It is an outage, unless the client was turned away or no endpoint leads to the pinned cluster.
 func (p *pool) nobodyAnswered(failures []error) error {
 	var whys []string
 	for _, failure := range failures {
@@ -241,6 +255,9 @@ func (p *pool) nobodyAnswered(failures []error) error {
 	}
 	list, kinds := strings.Join(whys, ", "), errors.Join(failures...)
 	if hasReason(kinds, ReasonWrongCluster) && p.nodes.guard.rejectsAllEndpoints() {
+		return as[*RefusedError](kinds)
+	}
+	if p.nodes.guard.followsAny && hasReason(kinds, ReasonUnauthenticated, ReasonPermissionDenied) {
 		return as[*RefusedError](kinds)
 	}
 	if errors.Is(kinds, errCertificate) {

@@ -41,7 +41,7 @@ func (c *Client) checkReady(ctx context.Context) error {
 		return err
 	}
 	_, err := c.page(ctx, &pb.ScanRequest{Want: pb.ScanRequest_WANT_KEYS}, 1)
-	if hasReason(err, ReasonPermissionDenied, ReasonNodeTooOld) {
+	if hasReason(err, ReasonPermissionDenied) {
 		return nil
 	}
 	return errors.Unwrap(err) // Without the name of the scan.

@@ -57,7 +57,6 @@ type reservation struct {
 	expected   []string // What the last run has read, if the next one is to read that at once.
 	takesTurns bool     // A conflict has shown that reads must reserve.
 	isDenied   bool     // The client may not write one of the keys.
-	isIgnored  bool     // The cluster has no reservations.
 
 	// Of the current run.
 	isHeld bool
@@ -66,7 +65,7 @@ type reservation struct {
 
 // expect prepares the run after a conflict, and says whether that will wait for its turn.
 func (r *reservation) expect(keys []string) bool {
-	if r.isDenied || r.isIgnored {
+	if r.isDenied {
 		return false
 	}
 	r.client.hot.add(keys, time.Now())
@@ -77,8 +76,7 @@ func (r *reservation) expect(keys []string) bool {
 // read reads keys, together with the expected ones if they fit. It returns all that it has read.
 func (r *reservation) read(ctx context.Context, keys []string) (
 	[]string, *pb.ReadResponse, error) {
-	mustReserve := r.takesTurns && !r.isIgnored ||
-		len(r.token) > 0 || r.client.hot.hasAny(keys, time.Now())
+	mustReserve := r.takesTurns || len(r.token) > 0 || r.client.hot.hasAny(keys, time.Now())
 	all := distinct(keys, r.expected)
 	r.expected = nil
 	if len(all) > len(keys) && len(all) <= mostItems {
@@ -113,9 +111,7 @@ func (r *reservation) reserve(ctx context.Context, keys []string) (*pb.ReadRespo
 	if err != nil {
 		return nil, err
 	}
-	if r.isIgnored = len(response.Reservation) == 0; !r.isIgnored {
-		r.token, r.isHeld, r.waited = response.Reservation, true, r.waited+time.Since(began)
-	}
+	r.token, r.isHeld, r.waited = response.Reservation, true, r.waited+time.Since(began)
 	return response, nil
 }
 

@@ -3,8 +3,6 @@ package kvd
 import (
 	"strings"
 	"testing"
-
-	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
 func TestAPageIsFullEvenIfThoseOfTheNodeAreShort(t *testing.T) {
@@ -27,11 +25,4 @@ func TestAPageIsFullEvenIfThoseOfTheNodeAreShort(t *testing.T) {
 		equal(t, len(last.Cursor), 0)
 	}
 	equal(t, must(c.DeletePrefix(ctx, prefix)), 4)
-}
-
-func TestANodeThatIgnoresTheDirectionIsTooOld(t *testing.T) {
-	c := openFake(t, func(*request) *answer {
-		return &answer{Result: &pb.PipelineResponse_Answer_Scan{Scan: &pb.ScanResponse{}}}
-	})
-	equal(t, hasReason(errorOf(c.ScanPage(ctx, Range{}, 1, nil, Reverse)), ReasonNodeTooOld), true)
 }

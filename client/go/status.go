@@ -49,13 +49,9 @@ func translate(s *status.Status, endpoint string) error {
 }
 
 // isUnknownToNode recognizes how a node refuses an operation or an option of a later release.
-// Nodes up to release 0.9.0 say it only in their message.
 func isUnknownToNode(refusal *RefusedError) bool {
 	_, marked := refusal.Metadata["unknown_to_node"]
-	return refusal.Reason == ReasonBadRequest &&
-		(marked || strings.HasSuffix(refusal.Message, " this node knows") ||
-			strings.HasSuffix(refusal.Message, " has no increments; send it by itself") ||
-			strings.HasSuffix(refusal.Message, " later version than this node"))
+	return refusal.Reason == ReasonBadRequest && marked
 }
 
 // errShed is the kind of error of a call that the node's gRPC has cancelled to free memory.

@@ -110,7 +110,8 @@ func (w *watcher) next(ctx context.Context) (Update, error) {
 // during a handshake looks like one that refuses the certificate.
 func (w *watcher) mayPass(err error) bool {
 	return isOutage(err) || hasReason(err, ReasonDataDamaged) ||
-		w.at == nil && w.client.nodes.reached.Load() && !hasReason(err, ReasonWrongCluster)
+		w.at == nil && w.client.nodes.reached.Load() &&
+			!hasReason(err, ReasonWrongCluster, ReasonNodeTooOld)
 }
 
 func (w *watcher) onUpdate(update Update) {
@@ -155,12 +156,6 @@ func (w *watcher) receive(ctx context.Context) (update Update, err error) {
 			update.Events = append(update.Events, newEvent(event))
 		}
 		if !response.More {
-			if w.request.Strict && !response.Strict {
-				return Update{}, ignoresStrict(at.address)
-			}
-			if w.request.Atomic && !response.Atomic {
-				return Update{}, tooOld(at.address, "watch atomically")
-			}
 			update.Resume, update.CaughtUp = response.Resume, response.CaughtUp
 			update.AsOf, update.Times = unixTime(response.AsOfMs), newTimes(response.TimesMs)
 			return update, nil
@@ -172,11 +167,6 @@ func (w *watcher) receive(ctx context.Context) (update Update, err error) {
 		return Update{}, silence(at.address)
 	}
 	return Update{}, translate(status.Convert(err), at.address)
-}
-
-func ignoresStrict(address string) error {
-	return &RefusedError{Reason: ReasonNodeTooOld, Endpoint: address,
-		Message: "the release of " + address + " has no strict watches; upgrade the cluster"}
 }
 
 func (w *watcher) call(ctx context.Context) (err error) {
