@@ -6,7 +6,6 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from connections_test import start_mock
 from driver import Json
 from expect import PATIENCE, eventually, expect, expect_equal, expect_fields
 from harness import KVCTL, KVD, Cluster, Port
@@ -191,14 +190,3 @@ def a_node_that_is_in_no_cluster_yet_is_waited_for(stage: Stage) -> None:
         expect_fields(early.error("refused"), reason="NODE_JOINING")
         tunnel.lead_to(stage.nodes.endpoints()[0])
         ready.ok()
-
-
-@scenario()
-def a_cluster_that_ignores_strict_is_too_old(stage: Stage) -> None:
-    address = start_mock(stage, "shedding")
-
-    @stage.each
-    def _(me: Player) -> None:
-        me.open([address])
-        refusal = me.send("watch", key="k", strict=True).error("refused", says="upgrade")
-        expect_fields(refusal, reason="NODE_TOO_OLD")

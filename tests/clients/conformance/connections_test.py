@@ -243,8 +243,8 @@ def start_mock(stage: Stage, kind: str) -> str:
 
 
 @scenario()
-def an_older_cluster_is_named_as_too_old(stage: Stage) -> None:
-    mocks = {kind: start_mock(stage, kind) for kind in ("old", "upgrading", "unmarked", "marked")}
+def a_request_that_a_node_does_not_know_fails_as_too_old(stage: Stage) -> None:
+    mocks = {kind: start_mock(stage, kind) for kind in ("upgrading", "marked")}
     calls: list[Json] = [
         {"op": "read", "keys": ["a", "b"]}, {"op": "watch", "prefix": ""},
         {"op": "mirror", "prefix": ""}, {"op": "transfer", "from": "a", "to": "b", "amount": 1},
@@ -261,24 +261,33 @@ def an_older_cluster_is_named_as_too_old(stage: Stage) -> None:
 
 
 @scenario()
-def a_cluster_without_reverse_scans_and_increments_as_items_is_too_old(stage: Stage) -> None:
-    address = start_mock(stage, "previous")
-    items = [{"action": "increment", "key": "n", "by": 1}]
+def a_node_below_level_10_gets_no_request_and_is_refused_at_once(stage: Stage) -> None:
+    old, upgraded = start_mock(stage, "old"), start_mock(stage, "upgrading")
+    closed = Port()
+    says = f"{old} runs kvd 0.12.0 at feature level 9, but this client needs level 10; upgrade"
+    an_hour = 3_600_000  # A client that waits for its timeout hangs.
     calls: list[Json] = [
-        {"op": "batch", "items": items}, {"op": "transact", "items": items},
-        {"op": "scan", "prefix": "", "reverse": True},
-        {"op": "scan_page", "prefix": "", "reverse": True, "limit": 1}]
+        {"op": "get", "key": "k"}, {"op": "put", "key": "k", "value": "v"},
+        {"op": "increments", "key": "n", "times": 3}, {"op": "scan", "prefix": ""},
+        {"op": "snapshot", "ranges": [{"prefix": "a/"}]}, {"op": "watch", "prefix": ""},
+        {"op": "mirror", "prefix": ""}, {"op": "wait_ready"},
+        {"op": "lock", "key": "l", "ttl_ms": 10_000, "wait_ms": an_hour}]
 
     @stage.each
     def _(me: Player) -> None:
-        me.open([address])
-        for call in calls:
-            expect_fields(me.send(**call).error("refused", says="upgrade"), reason="NODE_TOO_OLD")
+        for client, endpoints in ("alone", [old]), ("with a stopped node", [closed.address, old]):
+            me.open(endpoints, client=client, timeout_ms=an_hour)
+            for group in [[call] for call in calls] + [calls]:  # Alone, and all at once.
+                for request in [me.send(client=client, **call) for call in group]:
+                    expect_fields(request.error("refused", says=says), reason="NODE_TOO_OLD")
+        me.open([old, upgraded])  # The first node has missed the upgrade of its cluster.
+        me.ok("put", key="k", value="v")
+        me.send("watch", prefix="").error("refused", says="refused until every node has it")
 
 
 @scenario()
 def versions_have_64_bits(stage: Stage) -> None:
-    address = start_mock(stage, "old")  # Real versions begin at 2^52 at most.
+    address = start_mock(stage, "upgrading")  # Real versions begin at 2^52 at most.
 
     @stage.each
     def _(me: Player) -> None:

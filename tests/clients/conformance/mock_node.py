@@ -1,11 +1,8 @@
-"""A mock of a node at feature level 5, for what no real node of this release does.
+"""A mock of a node, for what no real node of this release does.
 
-  mock_node.py old         does not know transactions, atomic reads and watches, as release 0.4.0
-  mock_node.py upgrading   knows them, and refuses them with NODE_TOO_OLD
-  mock_node.py unmarked    refuses them as release 0.9.0 refuses an unknown action
+  mock_node.py old         see OldNode
+  mock_node.py upgrading   refuses transactions, atomic reads and watches with NODE_TOO_OLD
   mock_node.py marked      refuses them with the metadata key unknown_to_node
-  mock_node.py previous    ignores `reverse`, and refuses increments as items, as release 0.9.0
-  mock_node.py ignoring    see IgnoringNode
   mock_node.py minority    see DegradedNode
   mock_node.py majority    see DegradedNode
   mock_node.py reserving   see ReservingNode
@@ -75,11 +72,8 @@ def status(code: int, reason: str, message: str, **metadata: str) -> Message:
 
 
 REFUSALS = {
-    "old": status(3, "BAD_REQUEST", "the operation has no request that this node knows"),
+    "old": status(7, "PERMISSION_DENIED", "a request was sent to an old node"),
     "upgrading": status(9, "NODE_TOO_OLD", "refused until every node has it; finish the upgrade"),
-    "unmarked": status(3, "BAD_REQUEST", "the write has no action that this node knows"),
-    "previous": status(3, "BAD_REQUEST", "a batch has no increments; send it by itself",
-                       field="action"),
     **dict.fromkeys(("reserving", "minority", "majority"),
                     status(7, "PERMISSION_DENIED", "the client has no such right")),
     **dict.fromkeys(("refusing", "holding"), status(14, "NO_MAJORITY", "n1 is cut off")),
@@ -95,7 +89,6 @@ def await_end(context: Any) -> None:
 
 class Node(grpc.GenericRpcHandler):
     def __init__(self, kind: str, address: str) -> None:
-        self._is_old = kind == "old"
         self._refusal = REFUSALS.get(kind, REFUSALS["upgrading"])
         self._address = address
 
@@ -103,8 +96,6 @@ class Node(grpc.GenericRpcHandler):
         method = details.method.rpartition("/")[2]
         if method == "Pipeline":
             return grpc.stream_stream_rpc_method_handler(self._pipeline)
-        if self._is_old and self._answer(method, b"") is None:
-            return None  # gRPC answers UNIMPLEMENTED.
         return grpc.unary_unary_rpc_method_handler(
             lambda request, context: self._call(method, request, context))
 
@@ -116,7 +107,7 @@ class Node(grpc.GenericRpcHandler):
         answers: dict[str, Message] = {
             "Get": {1: True, 2: "v", 3: VERSION, 15: SERVED},
             "Scan": {2: 0},
-            "Ping": {1: "demo", 2: "n1", 3: IDENTITY, 4: IDENTITY, 5: "0.4.0", 6: 5, 7: 1},
+            "Ping": {1: "demo", 2: "n1", 3: IDENTITY, 4: IDENTITY, 5: "0.13.0", 6: 10, 7: 1},
             "GetRing": {1: "demo", 2: IDENTITY, 3: 1, 4: 1, 6: [{1: b"\0", 3: 1}] * 16, 8: 1,
                         5: {1: "n1", 2: IDENTITY, 3: self._address, 5: 1}}}
         return answers.get(method)
@@ -181,24 +172,12 @@ class SheddingNode(Node):
         await_end(context)
 
 
-class IgnoringNode(Node):
-    """Gives out snapshots, and ignores the fields `snapshot`, `want_stamp` and `atomic`.
-
-    So does a balancer before nodes of two releases.
-    """
-
-    def service(self, details: Any) -> Any:
-        if details.method.endswith("/Watch"):
-            return grpc.unary_stream_rpc_method_handler(self._watch)
-        return super().service(details)
+class OldNode(Node):
+    """Is at feature level 9. It answers only the calls of a handshake, and refuses all others."""
 
     def _answer(self, method: str, data: bytes) -> Message | None:
-        own: dict[str, Message] = {"Snapshot": {1: "token"}, "Transact": {2: True}}
-        return own.get(method) or super()._answer(method, data)
-
-    def _watch(self, _data: bytes, context: Any) -> Iterator[bytes]:
-        yield encode({3: "token", 4: True, 6: IDENTITY})
-        await_end(context)
+        answer = super()._answer(method, data) if method in ("Ping", "GetRing") else None
+        return answer | {5: "0.12.0", 6: 9} if answer and method == "Ping" else answer
 
 
 class StallingNode(Node):
@@ -319,7 +298,7 @@ def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
         return [NodeOfTwo(kind, name, addresses) for name in ("n1", "n2")]
     kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
              "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode,
-             "ignoring": IgnoringNode}
+             "old": OldNode}
     return [kinds.get(kind, Node)(kind, addresses[0])]
 
 

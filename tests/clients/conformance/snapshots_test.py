@@ -1,6 +1,5 @@
 """A snapshot has its ranges as they were at one moment, or is refused."""
 
-from connections_test import start_mock
 from driver import Json, Request
 from expect import expect_equal, expect_fields
 from operations_test import put
@@ -71,25 +70,3 @@ def a_snapshot_is_lost_with_an_owner_and_its_release_waits_for_no_outage(stage: 
     def _(me: Player) -> None:
         with at_most(10, "the release"):  # The client's timeout is twice as long.
             me.cancel(taken[me][0]).ok()
-
-
-@scenario()
-def a_node_that_ignores_snapshots_stamps_and_atomic_watches_is_too_old(stage: Stage) -> None:
-    old, ignoring = start_mock(stage, "old"), start_mock(stage, "ignoring")
-
-    @stage.each
-    def _(me: Player) -> None:
-        me.open([old], client="old")
-        me.open([ignoring])
-        taken = snapshot(me, {"prefix": "a/"})
-        calls: list[Json] = [
-            {"op": "snapshot", "client": "old", "ranges": [{"prefix": "a/"}]},
-            {"op": "transact", "client": "old", "items": [{"action": "empty", "prefix": "a/"}]},
-            {"op": "scan", "snapshot": taken.id}, {"op": "count", "snapshot": taken.id},
-            {"op": "function", "steps": [{"action": "scan", "prefix": "a/"}]},
-            {"op": "function", "steps": [{"action": "delete_prefix", "prefix": "a/"}]},
-            {"op": "watch", "prefix": "", "atomic": True},
-            {"op": "mirror", "prefix": "", "atomic": True}]
-        for call in calls:
-            expect_fields(me.send(**call).error("refused", says="upgrade"), reason="NODE_TOO_OLD")
-        me.cancel(taken).ok()
