@@ -84,6 +84,7 @@ enum class Feature : uint32_t {
   kLargeValues = 10,       // A string or an element of the Redis port may exceed one value.
   kGrantsOnly = 11,        // In a cluster founded with it, a client without a rule has no rights.
   kPrefixBackups = 11,     // A backup may read its partitions from a snapshot of ranges.
+  kPartsByDefault = 11,    // Keys may get parts by default, however old the cluster is.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -151,7 +151,7 @@ struct LimitSettings {
   uint64_t max_inflight_bytes = 256 * kMiB;
   uint32_t max_connections = 4096;
   uint32_t max_watches = 20000;
-  bool large_collections = true;
+  std::optional<bool> large_collections = {};  // For the default, see node::AllowsParts().
 
   friend bool operator==(const LimitSettings&, const LimitSettings&) = default;
 };

@@ -158,7 +158,9 @@ limits:
                                  # further ones. One address may have 7/8 of them.
   max_watches: 20000             # A node serves this many watches, and refuses further ones as
                                  # OVERLOADED.
-  large_collections: true        # Collections and strings of the Redis port may exceed one value.
+  # large_collections: true      # Collections of the Redis port may exceed one value. The default
+                                 # is true. A cluster that was founded before 0.10.0 gets that
+                                 # default at feature level 11.
 
 timeouts:
   request: 2s                    # A request without a deadline gets this much time.

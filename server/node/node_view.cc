@@ -108,7 +108,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
   view.clock = clocks.Of(context.self).value_or(0);
   view.max_key_bytes = admission.limits().max_key_bytes;
   view.max_value_bytes = admission.limits().max_value_bytes;
-  view.allows_parts = admission.limits().large_collections;
+  view.allows_parts = AllowsParts(*context.topology, admission.limits().large_collections);
   for (const topology::Member& member : topology->members) {
     NodeView node{.card = member.card};
     if (member.id == context.self) {

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "common/clock.h"
@@ -14,6 +15,7 @@
 #include "server/heartbeat/failure_detector.h"
 #include "server/heartbeat/pacer.h"
 #include "server/topology/silence.h"
+#include "server/topology/topology.h"
 
 namespace kvd::node {
 
@@ -106,8 +108,19 @@ struct RequestLimits {
   // Operations that take at least this long are logged; 0 disables the slow log.
   Duration slow = std::chrono::milliseconds(500);
 
-  bool large_collections = true;  // Whether keys may get parts.
+  std::optional<bool> large_collections = {};  // Whether keys may get parts; see AllowsParts().
 };
+
+// Whether keys may get parts. `large_collections` is the setting of that name.
+//
+// In a cluster that was founded below level 7, a node at level 10 has parts off by default, and
+// cannot rename or copy a key that has some. Such a cluster gets them when the upgrade has ended.
+[[nodiscard]] inline bool AllowsParts(const topology::Topology& cluster,
+                                      std::optional<bool> large_collections) {
+  constexpr uint32_t kFirstLevelWithParts = 7;
+  return large_collections.value_or(cluster.Permits(Feature::kPartsByDefault) ||
+                                    cluster.founding_level >= kFirstLevelWithParts);
+}
 
 // The lowest replication factor at which groups keep a majority while a node is wiped and refilled.
 inline constexpr uint32_t kReplicasToRenew = 3;

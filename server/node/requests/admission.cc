@@ -301,7 +301,8 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
 // attempts, although an earlier owner may have had another setting.
 std::optional<Refusal> Admission::RefuseEdit(const KeyWrite& write, bool is_forward) const {
   const partition::Edit edit = ValidEditOf(write);
-  if (!is_forward && GivesParts(write, edit) && !limits_.large_collections) {
+  const topology::Topology& cluster = *context_.topology;
+  if (!is_forward && GivesParts(write, edit) && !AllowsParts(cluster, limits_.large_collections)) {
     return BadRequest("large_collections",
                       fmt::format("{} does not allow large collections such as {}; not written: "
                                   "set limits.large_collections to true",

@@ -213,7 +213,7 @@ void NodeBackend::OnTopology(const topology::Topology& topology) {
 }
 
 void NodeBackend::LookAtCluster() {
-  const bool large_collections = settings_.limits.large_collections;
+  const std::optional<bool> large_collections = settings_.limits.large_collections;
   runtime_.Enqueue(node::kFirstShard, [this, large_collections](node::Node& node, Instant now) {
     const topology::Topology* topology = node.topology();
     if (topology == nullptr) return;

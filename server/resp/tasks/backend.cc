@@ -2,14 +2,14 @@
 
 namespace kvd::resp {
 
-ClusterFacts FactsOf(const topology::Topology& topology, bool large_collections) {
+ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> large_collections) {
   return {.partitions = topology.partitions(),
           .replicas = topology.AssuredReplication(),
           .has_key_tags = topology.key_tags,
           .has_reservations = topology.Permits(Feature::kReservations),
           .has_collections = topology.Permits(Feature::kCollections),
           .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
-          .allows_parts = large_collections,
+          .allows_parts = node::AllowsParts(topology, large_collections),
           .has_staging = topology.Permits(Feature::kStaging),
           .shares_scripts = topology.Permits(Feature::kSharedScripts),
           .has_consumer_groups = topology.Permits(Feature::kConsumerGroups),

@@ -64,7 +64,8 @@ struct ClusterFacts {
   bool has_large_values = false;
 };
 
-[[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology, bool large_collections);
+[[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,
+                                   std::optional<bool> large_collections);
 
 class Backend {
  public:

@@ -121,7 +121,7 @@ UnixMillis PortBackend::ClusterTime() {
 }
 
 resp::ClusterFacts PortBackend::cluster() {
-  return resp::FactsOf(*process().node().topology(), /*large_collections=*/true);
+  return resp::FactsOf(*process().node().topology(), std::nullopt);
 }
 
 }  // namespace kvd::simulation

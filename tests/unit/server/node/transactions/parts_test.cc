@@ -152,5 +152,18 @@ TEST_F(KeyWithPartsTest, ItCanStillChangeWhereNoKeyMayGetParts) {
   EXPECT_THAT(Write(Pop()), StartsWith("written"));
 }
 
+TEST(AllowsPartsTest, AClusterThatIsOlderThanPartsGetsThemAtLevel11UnlessTheSettingDecides) {
+  topology::Topology cluster;
+  cluster.feature_level = 10;
+  cluster.founding_level = 7;
+  EXPECT_TRUE(AllowsParts(cluster, std::nullopt));
+  cluster.founding_level = 0;
+  EXPECT_FALSE(AllowsParts(cluster, std::nullopt));
+  EXPECT_TRUE(AllowsParts(cluster, true));
+  cluster.feature_level = 11;
+  EXPECT_TRUE(AllowsParts(cluster, std::nullopt));
+  EXPECT_FALSE(AllowsParts(cluster, false));
+}
+
 }  // namespace
 }  // namespace kvd::node
