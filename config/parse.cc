@@ -139,12 +139,14 @@ void ReadCluster(Section& in, ClusterSettings& out) {
   in.LargeNumber("first_index", out.first_index, {0, kMaxFirstIndex}).HideDefault();
 }
 
+constexpr std::string_view kObsoleteKey = "is obsolete and has no effect; remove it";
+
 void ReadTopology(Section& in, TopologySettings& out) {
   in.Interval("heartbeat_interval", out.heartbeat_interval, {milliseconds(20), milliseconds(200)});
   in.Interval("remove_after", out.remove_after,
               {.low = seconds(1), .high = hours(24 * 30), .or_zero = true});
   in.Interval("handback_after", out.handback_after, {seconds(0), minutes(10)});
-  in.Ignore("voters", "auto");
+  in.Refuse("voters", kObsoleteKey);
 }
 
 // These keys must be equal on all nodes, so a node must not override them.
@@ -193,7 +195,6 @@ void ReadAuth(Section& in, AuthSettings& out) {
   in.Text("emergency_admin", out.emergency_admin, kOneIdentity).HideDefault();
 }
 
-// Keys that earlier releases lack hide their defaults, so that those read a printed file.
 void ReadResp(Section& in, RespSettings& out) {
   in.OneOf("order", out.order, kRespOrders);
   in.Number("databases", out.databases, {1, kMaxRespDatabases});
@@ -257,7 +258,7 @@ void ReadLog(Section& in, LogSettings& out) {
 
 void ReadDebug(Section& in, DebugSettings& out) {
   in.OneOf("reflection", out.reflection, kReflections);
-  in.Ignore("channelz", "false");
+  in.Refuse("channelz", kObsoleteKey);
 }
 
 void ReadPolicy(Section& in, AccessPolicy& out) {

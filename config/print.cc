@@ -56,7 +56,6 @@ void AppendAuth(std::string& out, const std::vector<Fact>& facts, const AuthSett
   for (const AuthRule& rule : auth.rules) AppendItem(out, "    ", FactsOf(rule));
 }
 
-// Earlier releases can read the output as long as this section is not used.
 void AppendResp(std::string& out, const std::vector<Fact>& facts, const RespSettings& resp) {
   if (resp == RespSettings()) return;
   AppendSection(out, facts, "resp");

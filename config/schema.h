@@ -26,7 +26,6 @@ enum class KeyKind : uint8_t {
   kAddress,     // host:port.
   kChoice,      // One word from KnownKey::choices.
   kChoiceList,  // A list of words from KnownKey::choices.
-  kIgnored,     // Any value, without effect. Accepted for files of earlier releases.
 };
 
 struct KnownKey {

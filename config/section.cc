@@ -30,7 +30,6 @@ std::string_view Describe(KeyKind kind) {
       return "host:port";
     case KeyKind::kText:
     case KeyKind::kChoice:
-    case KeyKind::kIgnored:
       return "text";
   }
   return "text";
@@ -317,14 +316,6 @@ void Section::Refuse(std::string_view key, std::string_view why) {
   for (const YamlNode& each : map_->keys) {
     if (each.text == key) Wrong(each, fmt::format("'{}' {}", key, why), true);
   }
-}
-
-void Section::Ignore(std::string_view key, std::string_view silent) {
-  settled_.emplace_back(key);
-  if (reading_->describing()) reading_->keys_.push_back({PathTo(key), KeyKind::kIgnored});
-  const YamlNode* node = Find(key);
-  if (node == nullptr || (node->kind == YamlNode::Kind::kScalar && node->text == silent)) return;
-  reading_->Warn(node->place, fmt::format("{} has no effect; remove it", PathTo(key)));
 }
 
 void Section::ReportUnknown() {

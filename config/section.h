@@ -169,10 +169,6 @@ class Section {
   // If `key` is present, reports an error that consists of the quoted key followed by `why`.
   void Refuse(std::string_view key, std::string_view why);
 
-  // Accepts an obsolete `key` with any value, and warns about it. There is no warning if the value
-  // equals `silent`, which is the value that the sample file of an earlier release contained.
-  void Ignore(std::string_view key, std::string_view silent);
-
  private:
   template <typename T>
   Section& Store(std::optional<T> read, auto& out, auto format) {

@@ -270,16 +270,11 @@ TEST(ParseTest, NestingThatIsTooDeepIsNamed) {
               ElementsAre(HasSubstr("too deep")));
 }
 
-TEST(ParseTest, KeysOfEarlierReleasesWithoutEffectAreAcceptedAndTold) {
-  for (const char* value : {"3", "7", "[a, b]"}) {
-    const std::string file =
-        MinimalAnd("topology: { voters: " + std::string(value) + " }\ndebug: { channelz: true }\n");
-    EXPECT_THAT(Said(file), ElementsAre("7:21: warning: topology.voters has no effect; remove it",
-                                        "8:20: warning: debug.channelz has no effect; remove it"));
-    EXPECT_EQ(Accepted(file), Accepted(kMinimal));
-  }
+TEST(ParseTest, ObsoleteKeysAreRefusedAndNeverSuggested) {
   EXPECT_THAT(Said(MinimalAnd("topology: { voters: auto }\ndebug: { channelz: false }\n")),
-              IsEmpty());
+              ElementsAre("7:13: error: 'voters' is obsolete and has no effect; remove it",
+                          "8:10: error: 'channelz' is obsolete and has no effect; remove it"));
+  EXPECT_EQ(Accepted(MinimalAnd("topology:\ndebug: { }\n")), Accepted(kMinimal));
   EXPECT_THAT(Said(MinimalAnd("topology: { voter: 3 }\n")),
               ElementsAre(AllOf(HasSubstr("unknown key"), Not(HasSubstr("did you mean")))));
 }

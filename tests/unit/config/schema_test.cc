@@ -80,8 +80,6 @@ bool IsKind(const json& schema, KeyKind kind) {
       return type == "array" && schema.at("items").at("type") == "string";
     case KeyKind::kChoiceList:
       return type == "array" && schema.at("items").contains("enum");
-    case KeyKind::kIgnored:
-      return schema.value("deprecated", false);
   }
   return false;
 }

@@ -1,6 +1,6 @@
 version: 1
 cluster: { name: a, id: "6f1c2a9e-0b1d-4c3e-8f5a-112233445566", replication: 1 }
-topology: { voters: 1, heartbeat_interval: 50ms, remove_after: 0, handback_after: 0s }
+topology: { heartbeat_interval: 50ms, remove_after: 0, handback_after: 0s }
 nodes:
 - name: "0x1f"
   address: "[::1]:7400"
@@ -9,6 +9,6 @@ nodes:
   data_dir: "~"
   zone: "no"
 log: { file: "a: b # \"c\"", level: warn, keys: plain }
-debug: { reflection: false, channelz: true }
+debug: { reflection: false }
 storage: { compression: zstd, min_free: 1GiB }
 limits:

@@ -152,9 +152,9 @@ TEST_F(SetupTest, OverrideThatBreaksARuleIsRefused) {
 // Accepted, with a warning.
 
 TEST_F(SetupTest, WarningsOfTheFileAreThoseOfTheCheck) {
-  Write(std::string(kThreeNodes) + "topology: { voters: 3 }\n");
+  Write(std::string(kThreeNodes) + "storage: { min_free: 5 }\n");
   const std::string warnings = Made(LineFor("n1")).warnings;
-  EXPECT_THAT(warnings, HasSubstr(path_ + ":7:21: warning: topology.voters has no effect"));
+  EXPECT_THAT(warnings, HasSubstr(path_ + ":7:22: warning: storage.min_free is 5 bytes"));
   EXPECT_EQ(CheckConfig(LineFor("")).error, warnings);
 }
 
