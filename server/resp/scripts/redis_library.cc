@@ -95,28 +95,8 @@ int RaiseErrorReply(lua_State* lua, const Reply& error) {
   return lua_error(lua);
 }
 
-// The __index of strings: `err` of an argument error is its text. All other fields come from the
-// upvalue, which is the library `string`.
-int IndexStringWithErr(lua_State* lua) {
-  lua_settop(lua, 2);
-  if (lua_type(lua, 2) == LUA_TSTRING && TextAt(lua, 2) == "err" &&
-      IsArgumentError(TextAt(lua, 1))) {
-    lua_pop(lua, 1);
-  } else {
-    lua_gettable(lua, lua_upvalueindex(1));
-  }
-  return 1;
-}
-
-// Raises a string, as Redis does. Scripts for 0.10.0 read its field `err`, so strings get an
-// __index that has this field. That lasts for this run only, and slows no other script.
+// Raises a string, as Redis does.
 int RaiseArgumentError(lua_State* lua, std::string_view text) {
-  PushText(lua, text);
-  if (luaL_getmetafield(lua, -1, "__index") != 0 && lua_istable(lua, -1)) {
-    lua_getmetatable(lua, -2);
-    lua_insert(lua, -2);
-    SetClosures(lua, {{"__index", IndexStringWithErr}});
-  }
   PushText(lua, text);
   return lua_error(lua);
 }

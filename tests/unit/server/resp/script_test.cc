@@ -144,10 +144,10 @@ TEST_F(ScriptTest, AnErrorNamesItsLine) {
   EXPECT_THAT(Eval("return 'got ' .. select(2, pcall(redis.call, 'get'))"), HasSubstr("got ERR"));
 }
 
-TEST_F(ScriptTest, ACaughtErrorOfArgumentsIsAStringThatAlsoHasTheFieldErr) {
+TEST_F(ScriptTest, ACaughtErrorOfArgumentsIsAString) {
   const std::string caught = "local _, e = pcall(redis.call, 'set', 'k', false) return ";
-  EXPECT_THAT(Eval(caught + "type(e) .. e:sub(1, 7) .. type(('x').err) .. e.err"),
-              HasSubstr("stringERR LuanilERR Lua redis lib command arguments must be"));
+  EXPECT_THAT(Eval(caught + "type(e) .. type(e.err) .. e"),
+              HasSubstr("stringnilERR Lua redis lib command arguments must be"));
   EXPECT_THAT(Eval(caught + "error(e, 0)"), HasSubstr("-ERR Lua redis lib"));
   EXPECT_THAT(Eval("return type(select(2, pcall(redis.call)))"), HasSubstr("string"));
   EXPECT_THAT(Eval("return type(select(2, pcall(redis.call, 'get')))"), HasSubstr("table"));
