@@ -27,7 +27,6 @@ std::variant<ScanOptions, Reply> ScanOptions::Read(std::span<const std::string> 
       return SyntaxError();
     } else if (const auto count = ToInteger(words[at])) {
       options.count = *count;
-      options.has_count = true;
     } else {
       return NotAnInteger();
     }

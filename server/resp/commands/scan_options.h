@@ -23,7 +23,6 @@ struct ScanOptions {
   uint64_t cursor = 0;
   Glob match;
   int64_t count = 10;
-  bool has_count = false;
   std::optional<std::string> type = {};
   bool omits_values = false;
   std::string_view pattern = "*";  // Of `match`. It points into the words.

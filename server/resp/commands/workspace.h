@@ -97,14 +97,6 @@ class Workspace {
     // A page with this number has all remaining keys, which bounds the runs of a script that loops.
     static constexpr uint32_t kMaxPages = 65;
 
-    // What a SCAN from cursor 0 gets. listing.h says when a listing goes on to a later stage.
-    enum class Stage : uint8_t {
-      kPages,         // A page, and a cursor that is tracked.
-      kProbe,         // The same, but the page is empty. Such a run never counts.
-      kAllKeys,       // One page with all keys, or no page if they are too many.
-      kPagesForGood,  // A page.
-    };
-
     uint32_t database = 0;
     std::string pattern = {};
     uint64_t cursor = 0;  // Of the first page.
@@ -112,16 +104,6 @@ class Workspace {
     uint32_t pages = 0;         // 0: it is for KEYS.
     uint32_t place = 0;         // Among the listings of its task.
     uint32_t predecessors = 0;  // In that place.
-    Stage stage = Stage::kPages;
-    bool has_count = false;      // The script has named a COUNT, so it may expect a page.
-    size_t max_keys = SIZE_MAX;  // For kAllKeys with `has_count`.
-  };
-
-  // The cursor behind the first page of a listing, until the script uses it.
-  struct UnusedCursor {
-    std::string_view digits;  // Points into TaskState::listed.
-    uint32_t place = 0;       // Of the listing.
-    size_t keys_on_page = 0;
   };
 
   // An aggregate in a reply that is too long to be built at once, see sliced_reply.h.
@@ -142,9 +124,8 @@ class Workspace {
     bool has_moved = false;                  // An element went to another list or a consumer.
     std::span<const Listing> listings = {};  // Given too, with what their walks have found.
     std::span<const Reply> listed = {};
-    uint32_t used_listings = 0;                     // A bit for each place.
-    std::optional<Listing> unlisted = {};           // If set, the task runs again after this walk.
-    std::vector<UnusedCursor> unused_cursors = {};  // Of the running script.
+    uint32_t used_listings = 0;            // A bit for each place.
+    std::optional<Listing> unlisted = {};  // If set, the task runs again after this walk.
 
     bool puts_back = false;   // Given: it returns popped elements to their key.
     bool may_stream = false;  // Given: if it is too long, it runs again as a LongReply.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <span>
@@ -19,7 +20,6 @@ namespace kvd::resp {
 namespace {
 
 using Listing = Workspace::Listing;
-using Stage = Listing::Stage;
 using NameSet = std::set<std::string_view>;
 
 // Undoes the task. Its error counts only if no further walk is allowed.
@@ -35,48 +35,6 @@ void AskForWalk(Listing wanted, size_t place, Workspace& workspace) {
   if (place < task.listings.size()) wanted.predecessors = task.listings[place].predecessors + 1;
   if (wanted.predecessors <= kMaxPredecessors) task.unlisted = std::move(wanted);
   workspace.FailTask("TRYAGAIN the cursor of the script's SCAN kept changing; not written");
-}
-
-void RunAgainAt(Stage stage, Listing listing, Workspace& workspace) {
-  const uint32_t place = listing.place;
-  listing.stage = stage;
-  listing.pages = 1;
-  AskForWalk(std::move(listing), place, workspace);
-}
-
-void OnIgnored(const Workspace::UnusedCursor& cursor, Workspace& workspace) {
-  Listing listing = workspace.task().listings[cursor.place];
-  if (listing.stage == Stage::kProbe) return RunAgainAt(Stage::kAllKeys, listing, workspace);
-  // A script that uses each key cannot take more than kMaxKeys, so the walk may give up there.
-  if (workspace.task().used.size() >= std::max<size_t>(cursor.keys_on_page, 1)) {
-    listing.max_keys = Workspace::kMaxKeys;
-  }
-  RunAgainAt(Stage::kProbe, std::move(listing), workspace);
-}
-
-// A script that begins the same scan again has ignored the cursor, and might loop for ever.
-void TrackCursor(const Workspace::UnusedCursor& cursor, Workspace& workspace) {
-  auto& unused = workspace.task().unused_cursors;
-  const auto earlier = std::ranges::find(unused, cursor.place, &Workspace::UnusedCursor::place);
-  if (earlier != unused.end()) return OnIgnored(*earlier, workspace);
-  unused.push_back(cursor);
-}
-
-// `is_used` judges the digits of a cursor.
-void DropUsedCursors(absl::FunctionRef<bool(std::string_view)> is_used, Workspace& workspace) {
-  std::erase_if(workspace.task().unused_cursors, [&](const Workspace::UnusedCursor& cursor) {
-    if (!is_used(cursor.digits)) return false;
-    const Listing& listing = workspace.task().listings[cursor.place];
-    if (listing.stage == Stage::kProbe) RunAgainAt(Stage::kPagesForGood, listing, workspace);
-    return true;
-  });
-}
-
-bool HasDigits(const Reply& reply, std::string_view digits) {
-  if (reply.kind == Reply::Kind::kInteger) return std::to_string(reply.number) == digits;
-  return reply.text.find(digits) != std::string::npos ||
-         std::ranges::any_of(reply.items,
-                             [&](const Reply& item) { return HasDigits(item, digits); });
 }
 
 bool ListsAlike(const Listing& one, const Listing& other) {
@@ -136,13 +94,8 @@ std::optional<size_t> NumberOfPage(const Listing& wanted, const Listing& listing
   return std::nullopt;
 }
 
-struct ListedPages {
-  std::span<const Reply> pages = {};  // From the wanted one on.
-  const Listing* listing = nullptr;
-};
-
-// If there are no pages, it asks for a walk.
-ListedPages FindListedPages(Listing wanted, Workspace& workspace) {
+// Returns the listed pages from the wanted one on. If there are none, it asks for a walk.
+std::span<const Reply> FindListedPages(Listing wanted, Workspace& workspace) {
   constexpr uint32_t kGrowth = 8;
   Workspace::TaskState& task = workspace.task();
   size_t place = task.listings.size();
@@ -157,11 +110,7 @@ ListedPages FindListedPages(Listing wanted, Workspace& workspace) {
       continue;
     }
     task.used_listings |= bit;
-    if (*number < pages.size()) return {pages.subspan(*number), &listing};
-    if (listing.stage == Stage::kAllKeys) {
-      RunAgainAt(Stage::kPagesForGood, listing, workspace);
-      return {};
-    }
+    if (*number < pages.size()) return pages.subspan(*number);
     wanted = listing;
     wanted.pages = std::min(kGrowth * listing.pages, Listing::kMaxPages);
     place = listing.place;
@@ -178,33 +127,36 @@ Reply NamesOnPage(std::span<const Reply> pages, const ScanOptions& options, Work
     if (written.empty()) break;
     for (const Reply& name : later.items[1].items) written.erase(name.text);
   }
-  Reply names = AmendListed(pages.front().items[1], written, workspace);
-  std::erase_if(names.items, [&](const Reply& name) {
-    return options.type && !Is(*options.type, workspace.TypeNameOf(name.text));
-  });
-  return names;
+  return AmendListed(pages.front().items[1], written, workspace);
 }
 
 Reply ScanInScript(const Words& words, Workspace& workspace) {
   auto read = ScanOptions::Read(std::span(words).subspan(1), /*of_hash=*/false);
   if (auto* error = std::get_if<Reply>(&read)) return std::move(*error);
-  const ScanOptions& options = std::get<ScanOptions>(read);
+  auto& options = std::get<ScanOptions>(read);
   if (IsTooLongToList(options.pattern, workspace)) return PatternTooLong();
-  const auto [pages, listing] = FindListedPages({.database = workspace.database(),
-                                                 .pattern = std::string(options.pattern),
-                                                 .cursor = options.cursor,
-                                                 .count = options.count,
-                                                 .pages = 1,
-                                                 .has_count = options.has_count},
-                                                workspace);
-  if (pages.empty()) return {};
-  const Reply& cursor = pages.front().items[0];
-  const bool is_tracked =
-      options.cursor == 0 && cursor.text != "0" && listing->stage <= Stage::kProbe;
-  const bool is_probe = is_tracked && listing->stage == Stage::kProbe;
-  Reply names = is_probe ? Reply::Array() : NamesOnPage(pages, options, workspace);
-  if (is_tracked) TrackCursor({cursor.text, listing->place, names.items.size()}, workspace);
-  return Reply::Tuple(cursor, std::move(names));
+  const auto is_deleted = [&](const Reply& name) { return workspace.HasDeleted(name.text); };
+  Reply names = Reply::Array();
+  // As in Redis, keys that the script has deleted do not count toward COUNT, so further pages make
+  // up for them. Otherwise a script that deletes a page and scans from 0 again would find nothing.
+  for (bool needs_more = true; needs_more;) {
+    const auto pages = FindListedPages({.database = workspace.database(),
+                                        .pattern = std::string(options.pattern),
+                                        .cursor = options.cursor,
+                                        .count = options.count,
+                                        .pages = 1},
+                                       workspace);
+    if (pages.empty()) return {};
+    Reply found = NamesOnPage(pages, options, workspace);
+    std::ranges::move(found.items, std::back_inserter(names.items));
+    options.cursor = static_cast<uint64_t>(*ToInteger(pages.front().items[0].text));
+    needs_more = options.cursor != 0 && std::cmp_less(names.items.size(), options.count) &&
+                 std::ranges::any_of(pages.front().items[1].items, is_deleted);
+  }
+  std::erase_if(names.items, [&](const Reply& name) {
+    return options.type && !Is(*options.type, workspace.TypeNameOf(name.text));
+  });
+  return ScanReply(options.cursor, std::move(names));
 }
 
 }  // namespace
@@ -216,32 +168,6 @@ const Command* FindCommandOfScript(std::string_view name) {
     if (Is(name, command.name)) return &command;
   }
   return FindCommand(name);
-}
-
-void NoteUsedCursors(const Words& words, Workspace& workspace) {
-  if (workspace.task().unused_cursors.empty()) return;
-  for (const std::string& word : words) {
-    DropUsedCursors([&](std::string_view digits) { return word.find(digits) != std::string::npos; },
-                    workspace);
-  }
-}
-
-void ReviewListings(const Reply& result, bool has_exceeded_limit, Workspace& workspace) {
-  Workspace::TaskState& task = workspace.task();
-  if (task.listings.empty()) return;
-  DropUsedCursors([&](std::string_view digits) { return HasDigits(result, digits); }, workspace);
-  const auto unused = std::exchange(task.unused_cursors, {});
-  if (task.unlisted) return;
-  for (const Listing& listing : task.listings) {
-    if (has_exceeded_limit && listing.stage == Stage::kAllKeys && listing.has_count) {
-      return RunAgainAt(Stage::kPagesForGood, listing, workspace);
-    }
-  }
-  for (const Workspace::UnusedCursor& cursor : unused) {
-    // More keys would not help a script whose first page was too much.
-    if (has_exceeded_limit && task.listings[cursor.place].stage == Stage::kPages) return;
-    if (!task.unlisted) OnIgnored(cursor, workspace);
-  }
 }
 
 }  // namespace kvd::resp

@@ -70,7 +70,6 @@ Reply RunArguments(lua_State* lua) {
   if (auto* error = std::get_if<Reply>(&made)) return std::move(*error);
   const Call& call = std::get<Call>(made);
   const ScriptRun& run = ScriptRun::Of(lua);
-  NoteUsedCursors(call.words, run.workspace);
   if (run.may_write || (call.flags & kWrites) == 0) return call.Run(run.workspace);
   return Reply::Error("ERR Write commands are not allowed from read-only scripts.");
 }

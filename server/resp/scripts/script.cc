@@ -11,7 +11,6 @@
 #include "common/random.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/scripts/libraries.h"
-#include "server/resp/scripts/listing.h"
 #include "server/resp/scripts/lua_stack.h"
 #include "server/resp/scripts/reply_conversion.h"
 #include "server/resp/scripts/script_cache.h"
@@ -86,7 +85,6 @@ Reply Evaluate(const Call& call, Workspace& workspace, bool may_write) {
   run.random_state = Random(workspace.NextScriptSeed()).Next();
   const auto why = workspace.around().sandbox->Run(RunScript, &run, run.source);
   if (why) workspace.Fail(fmt::format("ERR {}; the script has written nothing", *why));
-  ReviewListings(run.result, /*has_exceeded_limit=*/why.has_value(), workspace);
   return std::move(run.result);
 }
 

@@ -56,8 +56,8 @@ void AskAboutPlace(Backend& backend, const node::Operation& operation, Instant u
 
 }  // namespace
 
-uint64_t Cursors::Make(Position position, uint64_t drawn, bool must_be_random) {
-  if (position.start.empty() && !must_be_random) return position.partition;
+uint64_t Cursors::Make(Position position, uint64_t drawn) {
+  if (position.start.empty()) return position.partition;
   const uint64_t cursor = DrawnCursor(position.partition, drawn);
   starts_[cursor] = std::move(position.start);
   oldest_first_.push_back(cursor);

@@ -31,8 +31,8 @@ class Cursors {
   };
 
   // Returns a cursor whose place only this node knows. `drawn` is a random number. The cursor
-  // of a partition's first key is the partition's number, unless it `must_be_random`.
-  [[nodiscard]] uint64_t Make(Position position, uint64_t drawn, bool must_be_random = false);
+  // of a partition's first key is the partition's number.
+  [[nodiscard]] uint64_t Make(Position position, uint64_t drawn);
 
   // Calls `stored` with a cursor whose place all nodes know, or with nullopt if the cluster refuses
   // the write.

@@ -57,8 +57,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (listed_ == task_.listings.size()) return ended_();
     const Workspace::Listing& listing = task_.listings[listed_++];
     BeginIn(listing.database);
-    if (listing.pages == 0 || listing_of_all() != nullptr)
-      return StartKeys({"keys", listing.pattern});
+    if (listing.pages == 0) return StartKeys({"keys", listing.pattern});
     options_ = {
         .cursor = listing.cursor, .match = *Glob::Compile(listing.pattern), .count = listing.count};
     FindCursor();
@@ -66,18 +65,10 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   [[nodiscard]] bool is_for_script() const { return listed_ > 0; }
 
-  // The present listing, if it is for a SCAN that gets all keys.
-  [[nodiscard]] const Workspace::Listing* listing_of_all() const {
-    if (!is_for_script()) return nullptr;
-    const Workspace::Listing& listing = task_.listings[listed_ - 1];
-    return listing.stage == Workspace::Listing::Stage::kAllKeys ? &listing : nullptr;
-  }
-
   void BeginIn(uint32_t database) {
     database_ = database;
     request_ = {.prefix = DatabasePrefix(database_), .limit = kPageKeys, .want = ScanWant::kKeys};
     found_ = Reply::Array();
-    bytes_of_earlier_walks_ = found_bytes_;
     count_ = 0;
   }
 
@@ -161,20 +152,13 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void OnPageOfKeys(ScanPage& page) {
     Collect(page);
     if (!page.next.empty()) return FetchKeys();
-    listing_of_all() != nullptr ? EndPage(0) : End(std::move(found_));
+    End(std::move(found_));
   }
 
   void FetchKeys() {
-    const Workspace::Listing* scan = listing_of_all();
-    if (scan != nullptr && scan->has_count &&
-        (found_bytes_ > Workspace::kMaxWork || found_.items.size() > scan->max_keys)) {
-      found_bytes_ = bytes_of_earlier_walks_;
-      return End(Reply::Array());
-    }
     if (found_bytes_ <= Workspace::kMaxWork) return Fetch(&Walk::OnPageOfKeys);
-    End(Reply::Error(fmt::format("ERR the keys that match take more than {}; {}",
-                                 FormatBytes(Workspace::kMaxWork),
-                                 scan != nullptr ? "return the cursor of SCAN" : "use SCAN")));
+    End(Reply::Error(fmt::format("ERR the keys that match take more than {}; use SCAN",
+                                 FormatBytes(Workspace::kMaxWork))));
   }
 
   void StartDraw(const Words& /*words*/) { Fetch(&Walk::OnPageToDrawFrom); }
@@ -297,10 +281,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void ContinueScan() {
     if ((ends_partition_ || is_below_count()) && !is_full()) return FetchForScan();
-    // listing.h recognizes the cursor of a script's first page by its digits.
-    const bool is_tracked = is_for_script() && options_.cursor == 0 && pages_.empty();
-    EndPage(
-        cursors_.Make({request_.partition->value, request_.start}, backend_.Draw(), is_tracked));
+    EndPage(cursors_.Make({request_.partition->value, request_.start}, backend_.Draw()));
   }
 
   // A script gets an array of as many replies of SCAN as its listing asks for.
@@ -332,8 +313,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   Reply found_;
   std::vector<Reply> pages_;  // Of the present listing.
   uint64_t found_bytes_ = 0;  // By all its walks.
-  uint64_t bytes_of_earlier_walks_ = 0;
-  uint64_t count_ = 0;  // Keys that were counted or looked at.
+  uint64_t count_ = 0;        // Keys that were counted or looked at.
   bool ends_partition_ = false;
   bool may_store_place_ = true;
 };

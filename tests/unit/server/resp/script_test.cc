@@ -256,11 +256,6 @@ class ScriptScanTest : public Talking {
            "redis.call('set', 'at', at) return n\" 0";
   }
 
-  static std::string DeleteFirstPage(const std::string& options) {
-    return "local keys = redis.call('scan', '0', 'match', 't:*'" + options +
-           ")[2] for _, key in ipairs(keys) do redis.call('del', key) end return #keys";
-  }
-
   std::string Run(const std::string& script) { return Say("EVAL \"" + script + "\" 0"); }
 
   int64_t KeysWith(const std::string& value) {
@@ -295,41 +290,35 @@ TEST_F(ScriptScanTest, ALoopSeesEachKeyOnceWithTheWritesBeforeIt) {
   EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
 }
 
-TEST_F(ScriptScanTest, AScriptThatIgnoresItsCursorGetsAllKeys) {
+TEST_F(ScriptScanTest, TheFirstPageHasCountKeysAndAtMost100More) {
+  for (const int count : {10, 500, 3000}) {
+    const std::string reply =
+        Run("return #redis.call('scan', 0, 'count', " + std::to_string(count) + ")[2]");
+    const int keys = std::stoi(reply.substr(1));
+    EXPECT_TRUE(keys >= count && keys <= count + 100) << count << ": " << reply;
+  }
+}
+
+TEST_F(ScriptScanTest, KeysAndAScanWithALargeCountGiveAllKeys) {
   const std::string all = ":" + std::to_string(kKeys);
-  EXPECT_EQ(Run("return #redis.call('scan', 0, 'count', 500)[2]"), all);
-  EXPECT_EQ(Run("local page = redis.call('scan', 0) assert(page[1] == '0') return #page[2]"), all);
-  EXPECT_EQ(Run("repeat local page = redis.call('scan', 0) until page[1] == '0' return 1"), ":1");
-  EXPECT_EQ(Run("return #redis.call('scan', 0)[2] + #redis.call('scan', 0, 'match', 't:1*')[2]"),
-            ":" + std::to_string(kKeys + 1111));
-  EXPECT_EQ(Run(DeleteFirstPage("")), all);
-  EXPECT_EQ(KeysWith("0"), 0);
+  EXPECT_EQ(Run("return #redis.call('keys', '*')"), all);
+  EXPECT_EQ(Run("local page = redis.call('scan', 0, 'count', 1e9) return {page[1], #page[2]}"),
+            "*2 $1 0 " + all);
+  EXPECT_EQ(Run("return #redis.call('scan', 0, 'match', '*:7999', 'count', 8000)[2]"), ":1");
   EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
 }
 
-TEST_F(ScriptScanTest, AScriptThatKeepsItsCursorOrWouldFollowItGetsAPage) {
-  for (const std::string rest :
-       {"return {n, page[1]}", "return {n, tonumber(page[1])}",
-        "return {n, cjson.encode({at = page[1]})}", "redis.call('set', 'at', page[1]) return n",
-        "if n == 0 then redis.call('scan', page[1]) end return n"}) {
-    const std::string reply = Run("local page = redis.call('scan', 0) local n = #page[2] " + rest);
-    const int keys = std::stoi(reply.substr(reply.find(':') + 1));
-    EXPECT_TRUE(keys >= 10 && keys <= 110) << rest << ": " << reply;
-  }
+TEST_F(ScriptScanTest, TheFirstPageHasAllKeysIfFewBeginLikeThePattern) {
+  EXPECT_EQ(Run("local page = redis.call('scan', 0, 'match', 't:10*') return {page[1], #page[2]}"),
+            "*2 $1 0 :111");
 }
 
-TEST_F(ScriptScanTest, IfAllKeysAreTooManyOnlyAScriptWithACountGetsAPage) {
-  int keys = kKeys;
-  for (const int total : {16'100, 18'000}) {  // The walk gives up only at the second number.
-    while (KeysWith("0") < total) {
-      for (int i = 0; i < 100; ++i) backend_.Put("t:" + std::to_string(keys++), "0");
-    }
-    const int64_t before = KeysWith("0");
-    EXPECT_THAT(Run(DeleteFirstPage("")), HasSubstr("more than 16000 keys"));
-    const int deleted = std::stoi(Run(DeleteFirstPage(", 'count', 200")).substr(1));
-    EXPECT_TRUE(deleted >= 200 && deleted <= 300) << deleted;
-    EXPECT_EQ(KeysWith("0"), before - deleted);
-  }
+TEST_F(ScriptScanTest, AScriptThatDeletesEachPageMayScanFromZeroAgain) {
+  EXPECT_EQ(Run("local n = 0 repeat local keys = redis.call('scan', 0, 'count', 1000)[2] "
+                "if #keys > 0 then n = n + redis.call('del', unpack(keys)) end "
+                "until #keys == 0 return n"),
+            ":" + std::to_string(kKeys));
+  EXPECT_EQ(KeysWith("0"), 0);
 }
 
 TEST_F(ScriptTest, ATransactionHoldsAScriptOnceAndKeepsItThroughAFlush) {
