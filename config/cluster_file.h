@@ -128,9 +128,9 @@ inline constexpr uint32_t kMaxRespDatabases = 16;
 struct RespSettings {
   RespOrder order = RespOrder::kStrict;
   std::vector<RespUser> users;
-  std::optional<uint32_t> databases;       // The default depends on when the cluster was founded.
-  std::string sentinel_name;               // Empty: nodes do not answer as Sentinels.
-  std::optional<bool> shared_master = {};  // The default depends on when the cluster was founded.
+  std::optional<uint32_t> databases;  // The default depends on when the cluster was founded.
+  std::string sentinel_name;          // Empty: nodes do not answer as Sentinels.
+  bool shared_master = true;
   std::string keyspace_events = "AKE";
   bool scripts = true;
   bool allow_unfixed_lua = false;

@@ -199,7 +199,7 @@ void ReadResp(Section& in, RespSettings& out) {
   in.OneOf("order", out.order, kRespOrders);
   in.Number("databases", out.databases, {1, kMaxRespDatabases});
   in.Text("sentinel_name", out.sentinel_name, kLabel).HideDefault();
-  in.Boolean("shared_master", out.shared_master);
+  in.Boolean("shared_master", out.shared_master).HideDefault();
   in.Text("keyspace_events", out.keyspace_events, kKeyspaceFlags).HideDefault();
   in.Boolean("scripts", out.scripts).HideDefault();
   in.Boolean("allow_unfixed_lua", out.allow_unfixed_lua).HideDefault();

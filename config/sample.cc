@@ -123,8 +123,7 @@ defaults:                        # These keys apply to all nodes. Any key of a n
 #   sentinel_name: mymaster        # Every node also answers as a Sentinel, for a master of this
 #                                  # name. By default none does.
 #   shared_master: true            # With true, all Sentinels name the same node as the master. With
-#                                  # false, each names itself. The default is true, but false in a
-#                                  # cluster that was founded below feature level 8.
+#                                  # false, each names itself.
 #   keyspace_events: AKE           # Subscribers get these events, in the letters of Redis'
 #                                  # notify-keyspace-events. "" turns them off.
 #   scripts: true                  # false refuses all Lua scripts.

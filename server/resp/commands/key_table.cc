@@ -105,7 +105,7 @@ node::KeyWrite ItemFor(KeyTable::Slot& slot, const KeyTable::Sealing& how,
   } else if (NeedsEdit(slot)) {
     write.action = Action::kEdit;
     write.value = EditFor(slot, how, trees);
-  } else if (auto patch = how.may_patch ? PatchFor(slot) : std::nullopt) {
+  } else if (auto patch = PatchFor(slot)) {
     write.action = Action::kPatch;
     write.value = *std::move(patch);
   } else {

@@ -95,7 +95,6 @@ class KeyTable {
   };
 
   struct Sealing {
-    bool may_patch = false;
     uint64_t stamp = 0;  // See Collection::Seal() for these two.
     uint64_t split_above = 0;
   };

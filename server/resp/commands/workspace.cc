@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/bytes.h"
-#include "common/features.h"
 #include "common/reserved_keys.h"
 #include "server/resp/collections/large_string.h"
 #include "server/resp/commands/errors.h"
@@ -138,18 +137,9 @@ bool Workspace::Permits(Access access, std::string_view key) {
   return false;
 }
 
-bool Workspace::IsUpgraded() {
-  return Require(Feature::kCollections, around_.has_collections);
-}
-
-bool Workspace::Require(Feature feature, bool is_permitted) {
-  if (is_permitted) return true;
-  const Refusal refusal{
-      .reason = Reason::kNodeTooOld,
-      .message = fmt::format("'{}' needs feature level {}; finish the upgrade of all nodes",
-                             access_.verb, static_cast<uint32_t>(feature))};
-  Fail(ErrorOf(around_.knows_cluster ? refusal : ClusterIsUnknown()).text);
-  return false;
+bool Workspace::RequireCluster() {
+  if (!around_.knows_cluster) Fail(ErrorOf(ClusterIsUnknown()).text);
+  return around_.knows_cluster;
 }
 
 Value* Workspace::ValueIn(Slot* slot) {
@@ -319,7 +309,7 @@ void Workspace::PutCollection(std::string_view key, Collection value,
   if (is_torn && !table_.lacks_pages()) Fail(DamagedCollection(key, "its pages disagree").text);
   if (failure_) return;
   if (value.is_void()) return Erase(key);
-  if (value.type() != CollectionType::kHash && !IsUpgraded()) return;
+  if (!RequireCluster()) return;
   // One value that does not grow stays one, so that a full disk or a lowered limit takes it.
   if (old == nullptr || old->is_paged() || value.bytes() > old->size()) {
     const size_t page_bytes = around_.paging.PageBytesFor(value);
@@ -338,9 +328,7 @@ bool Workspace::MayStore(std::string_view key, const Collection& value, bool in_
       value.type() == CollectionType::kSet || value.type() == CollectionType::kSortedSet;
   const bool is_large = in_pages && !is_set && around_.paging.takes_large_values();
   // Call::Run() has judged each word. This leaves room for the names of fields.
-  if (is_large && bytes - around_.max_value_bytes <= around_.paging.max_large_bytes) {
-    return Require(Feature::kLargeValues, around_.has_large_values);
-  }
+  if (is_large && bytes - around_.max_value_bytes <= around_.paging.max_large_bytes) return true;
   const char* remedy =
       in_pages ? (is_set ? "store its data elsewhere" : "raise resp.max_value_bytes")
       : around_.paging.is_allowed ? "remove elements or split it"
@@ -372,7 +360,7 @@ void Workspace::SetExpiry(std::string_view key, const Expiry& expiry) {
 }
 
 void Workspace::Await(std::span<const std::string> keys, Duration timeout, Words again) {
-  if ((task_.flags & kBlocks) == 0 || !IsUpgraded()) return;
+  if ((task_.flags & kBlocks) == 0 || !RequireCluster()) return;
   task_.wait = {.keys = {}, .timeout = timeout, .again = std::move(again)};
   for (const std::string& key : keys) task_.wait->keys.push_back(StoredName(database_, key));
 }
@@ -382,7 +370,7 @@ void Workspace::IfUndelivered(Words put_back) {
 }
 
 void Workspace::Publish(Message message) {
-  if (!IsUpgraded() || !Permits({access_.verb, kWrites}, message.channel)) return;
+  if (!RequireCluster() || !Permits({access_.verb, kWrites}, message.channel)) return;
   const uint64_t bytes = EncodeMessages({&message, 1}).size();
   Spend(bytes);
   if (effects_.message_bytes + bytes > message_limit_) {
@@ -404,11 +392,10 @@ void Workspace::Log(LogLevel level, std::string text) {
 
 bool Workspace::Fits(uint64_t value_bytes) {
   if (value_bytes <= std::min(around_.max_value_bytes, around_.paging.max_large_bytes)) return true;
+  if (!RequireCluster()) return false;  // Whether large values are allowed depends on the cluster.
   const bool is_lowered = around_.paging.has_lower_limit();
   const bool is_large = is_lowered || around_.paging.takes_large_values();
-  if (is_large && value_bytes <= around_.paging.max_large_bytes) {
-    return Require(Feature::kLargeValues, around_.has_large_values);
-  }
+  if (is_large && value_bytes <= around_.paging.max_large_bytes) return true;
   const char* remedy = is_lowered || around_.paging.gives_pages() ? "; raise resp.max_value_bytes"
                        : !around_.paging.is_allowed ? "; set limits.large_collections for more"
                                                     : "";

@@ -24,7 +24,6 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "common/clock.h"
-#include "common/features.h"
 #include "common/log.h"
 #include "server/resp/codec/message.h"
 #include "server/resp/codec/reply.h"
@@ -62,9 +61,6 @@ class Workspace {
     uint64_t max_work = kMaxWork;
     uint32_t databases = 1;
     bool knows_cluster = true;
-    bool has_collections = false;
-    bool has_consumer_groups = false;
-    bool has_large_values = false;
     bool keeps_script_errors = false;
     bool is_on_port = false;
     Sandbox* sandbox = nullptr;
@@ -238,9 +234,6 @@ class Workspace {
   // Whether a string of this size may be stored. If not, the command fails.
   [[nodiscard]] bool Fits(uint64_t value_bytes);
 
-  // Returns `is_permitted`. If that is false, the command fails, and names the feature's level.
-  bool Require(Feature feature, bool is_permitted);
-
   // Counts work. Beyond Surroundings::max_work the task fails.
   void Spend(uint64_t bytes);
 
@@ -280,7 +273,7 @@ class Workspace {
   void LookAtPages(bool was_sure);
   void Store(Slot* slot, Value value, std::optional<Expiry> expiry);
   [[nodiscard]] bool Permits(Access access, std::string_view key);
-  [[nodiscard]] bool IsUpgraded();
+  [[nodiscard]] bool RequireCluster();  // Fails the command while the node knows no cluster.
   void LeavePort();
 
   KeyTable& table_;

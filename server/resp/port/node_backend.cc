@@ -208,7 +208,7 @@ void NodeBackend::Offload(Job job, absl::AnyInvocable<void(Sandbox&)> work,
 // node refuses the new features until it has stored that.
 void NodeBackend::OnTopology(const topology::Topology& topology) {
   Post([this, topology] {
-    if (cluster_.partitions == 0) cluster_ = FactsOf(topology, settings_.limits.large_collections);
+    if (!cluster_.is_known()) cluster_ = FactsOf(topology, settings_.limits.large_collections);
   });
 }
 

@@ -57,8 +57,7 @@ void Port::ElectMaster(const node::ClusterView& view) {
   MasterElection::Self self = listeners_.Advertised(view.self);
   self.is_serving = settings.is_sentinel() && listeners_.is_open() &&
                     availability_.state() == Availability::State::kServing;
-  self.shares_master =
-      settings.resp.shared_master.value_or(backend_.cluster().was_founded_with_shared_master);
+  self.shares_master = settings.resp.shared_master;
   if (self.is_serving && self.shares_master && !self.address && view.nodes.size() > 1 &&
       !std::exchange(has_warned_of_address_, true)) {
     options_.log("advertise", {LogLevel::kWarn,

@@ -86,7 +86,7 @@ void Roster::Store() {
 }
 
 void Roster::Count(TopicKind kind, Counted counted) {
-  if (others_.empty() || !backend_.cluster().has_collections) return counted(Sum(kind, {}));
+  if (others_.empty()) return counted(Sum(kind, {}));
   node::AtomicRead read;
   for (const std::string& other : others_) read.keys.push_back(RosterKeyOf(other));
   std::ranges::sort(read.keys);

@@ -38,15 +38,14 @@ std::string EncodeWithDraft(partition::Edit edit, Index draft) {
 
 // Those that save most come first.
 std::vector<Drafts::Choice> CandidatesForDrafts(std::span<const node::KeyWrite> items,
-                                                std::span<const KeyTable::Tree> trees,
-                                                bool may_stage) {
+                                                std::span<const KeyTable::Tree> trees) {
   std::vector<Drafts::Choice> candidates;
   size_t item = 0;
   for (size_t tree = 0; tree < trees.size(); ++tree) {
     while (items[item].key != trees[tree].key) ++item;
     partition::Edit edit = EditOfTree(items[item]);
     const uint64_t page_bytes = ChangedBytesOf(trees[tree]);
-    if (page_bytes == 0 || (edit.base == partition::Edit::Base::kKey && !may_stage)) continue;
+    if (page_bytes == 0) continue;
     const size_t left = EncodeWithDraft(std::move(edit), /*draft=*/1).size();
     candidates.push_back({item, tree, page_bytes, items[item].value.size() - left});
   }
@@ -58,7 +57,7 @@ std::vector<Drafts::Choice> CandidatesForDrafts(std::span<const node::KeyWrite> 
 
 std::optional<std::vector<Drafts::Choice>> Drafts::Choose(std::span<const node::KeyWrite> items,
                                                           std::span<const KeyTable::Tree> trees,
-                                                          uint64_t max_bytes, bool may_stage) {
+                                                          uint64_t max_bytes) {
   // What patches make is limited too. This leaves room for the roots.
   constexpr uint64_t kMaxPageBytes =
       partition::Mutation::kMaxPatchedBytes - partition::Mutation::kMaxBytes;
@@ -66,12 +65,10 @@ std::optional<std::vector<Drafts::Choice>> Drafts::Choose(std::span<const node::
   uint64_t page_bytes = 0;
   for (const node::KeyWrite& item : items) bytes += item.bytes();
   for (const KeyTable::Tree& tree : trees) page_bytes += ChangedBytesOf(tree);
-  const auto fits = [&] {
-    return bytes <= max_bytes && (!may_stage || page_bytes <= kMaxPageBytes);
-  };
+  const auto fits = [&] { return bytes <= max_bytes && page_bytes <= kMaxPageBytes; };
   std::vector<Choice> chosen;
   if (fits()) return chosen;
-  for (const Choice& choice : CandidatesForDrafts(items, trees, may_stage)) {
+  for (const Choice& choice : CandidatesForDrafts(items, trees)) {
     chosen.push_back(choice);
     bytes -= choice.saved_bytes;
     page_bytes -= choice.page_bytes;

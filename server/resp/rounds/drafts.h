@@ -27,10 +27,10 @@ class Drafts {
   };
 
   // The trees whose pages must go ahead, so that `items` have at most `max_bytes`; nullopt if that
-  // is not enough. Unless `may_stage`, only new trees are chosen. REQUIRES: both are in one order.
+  // is not enough. REQUIRES: both are in one order.
   [[nodiscard]] static std::optional<std::vector<Choice>> Choose(
       std::span<const node::KeyWrite> items, std::span<const KeyTable::Tree> trees,
-      uint64_t max_bytes, bool may_stage);
+      uint64_t max_bytes);
 
   // Whether a write was refused because its draft has expired, and what clients are told then.
   [[nodiscard]] static bool HaveEnded(const Refusal& refusal);

@@ -18,7 +18,7 @@ void AskAndForget(Backend& backend, node::AtomicRead read) {
 }  // namespace
 
 void Reservation::MakeFirm(std::function<bool()> is_needed) {
-  if (is_firm_ || !backend_.cluster().has_staging) return;
+  if (is_firm_) return;
   is_firm_ = true;
   Repeat([this, is_needed = std::move(is_needed)] {
     if (is_needed()) RenewIfDue();

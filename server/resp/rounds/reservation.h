@@ -20,8 +20,8 @@ class Reservation {
  public:
   explicit Reservation(Backend& backend) : backend_(backend) {}
 
-  // All further reads reserve their keys, if the cluster can do that.
-  void Reserve() { is_wanted_ = backend_.cluster().has_reservations; }
+  // All further reads reserve their keys.
+  void Reserve() { is_wanted_ = true; }
 
   // Further reads and renewals are firm, see node::Hold. Timers renew the reservation whenever
   // `is_needed`, until End().

@@ -16,7 +16,7 @@ namespace {
 
 bool AreInOnePartition(std::string_view a, std::string_view b, const ClusterFacts& cluster) {
   const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
-  return cluster.partitions > 0 && placement.PartitionOf(a) == placement.PartitionOf(b);
+  return cluster.is_known() && placement.PartitionOf(a) == placement.PartitionOf(b);
 }
 
 void NotePartitions(std::span<const node::KeyWrite> items, std::span<Task* const> tasks,
@@ -98,10 +98,8 @@ void Round::Commit() {
   if (!MayWrite()) return;
   const std::vector<Message> messages = std::move(attempt_->pass->effects.messages);
   const Workspace::Surroundings& around = *attempt_->around;
-  auto [items, trees] =
-      table_.Seal({.may_patch = around.has_collections,
-                   .stamp = IsBroken(PortRule::kSameStamp) ? 1 : around.seed,
-                   .split_above = around.has_large_values ? around.max_value_bytes : UINT64_MAX});
+  auto [items, trees] = table_.Seal({.stamp = IsBroken(PortRule::kSameStamp) ? 1 : around.seed,
+                                     .split_above = around.max_value_bytes});
   attempt_->trees = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
   KVD_CHECK(!items.empty(), "a commit has a write or a message");
@@ -136,7 +134,6 @@ uint64_t Round::KeepKeys(std::string_view first_key) {
 void Round::SendOrStage(std::vector<node::KeyWrite> items) {
   const auto plan = staging_.Plan(items, attempt_->trees);
   if (std::holds_alternative<Staging::Fits>(plan)) return Send(std::move(items));
-  if (const auto* refusal = std::get_if<Refusal>(&plan)) return OnRefused(*refusal);
   AllowTimeFor(std::get<Staging::NeedsDrafts>(plan).page_bytes);
   MakeFirm();
   staging_.Run(attempt_->access_revision, Await(RoundPhase::kStaging, &Round::OnStaged));
@@ -154,7 +151,7 @@ void Round::OnStaged(Staging::Outcome outcome) {
 }
 
 void Round::Send(std::vector<node::KeyWrite> items) {
-  if ((plan_.flags() & kOpenEnded) != 0 && backend_.cluster().partitions > 0) {
+  if ((plan_.flags() & kOpenEnded) != 0 && backend_.cluster().is_known()) {
     NotePartitions(items, plan_.tasks, backend_.cluster());
   }
   Backend::Answered then = Await(RoundPhase::kCommitting, &Round::OnCommitted);

@@ -83,10 +83,7 @@ Workspace::Surroundings SurroundingsIn(Round::Context& context, const security::
           .max_value_bytes = settings.limits.max_value_bytes,
           .max_work = settings.resp.max_command_bytes,
           .databases = backend.databases(),
-          .knows_cluster = cluster.partitions > 0,
-          .has_collections = cluster.has_collections,
-          .has_consumer_groups = cluster.has_consumer_groups,
-          .has_large_values = cluster.has_large_values,
+          .knows_cluster = cluster.is_known(),
           .keeps_script_errors = settings.resp.script_errors == config::ScriptErrors::kKeep,
           .is_on_port = true,
           .sandbox = &backend.sandbox(),
@@ -125,8 +122,8 @@ void Round::ReadOn() {
 void Round::OnRead(node::Result result) {
   if (const auto* refusal = std::get_if<Refusal>(&result)) {
     // Several tasks rather run alone, because a pass would use only the first few megabytes.
-    const bool reads_in_parts = refusal->reason == Reason::kValueTooLarge &&
-                                plan_.tasks.size() == 1 && backend_.cluster().has_collections;
+    const bool reads_in_parts =
+        refusal->reason == Reason::kValueTooLarge && plan_.tasks.size() == 1;
     return reads_in_parts && reader_.Split() ? ReadOn() : OnRefused(*refusal);
   }
   reader_.Take(std::move(result));

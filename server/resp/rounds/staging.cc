@@ -1,36 +1,18 @@
 #include "server/resp/rounds/staging.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
-#include "common/bytes.h"
 #include "common/check.h"
-#include "common/features.h"
 
 namespace kvd::resp {
-namespace {
-
-Refusal StagingNeedsUpgrade(uint64_t max_bytes) {
-  return {.reason = Reason::kNodeTooOld,
-          .message = fmt::format("changing more than {} of collections needs feature level {}; not "
-                                 "written: finish the upgrade of all nodes, or send it in parts",
-                                 FormatBytes(max_bytes), static_cast<uint32_t>(Feature::kStaging))};
-}
-
-}  // namespace
 
 // If no draft helps, the node's refusal of the commit names the limit.
-std::variant<Staging::Fits, Staging::NeedsDrafts, Refusal> Staging::Plan(
+std::variant<Staging::Fits, Staging::NeedsDrafts> Staging::Plan(
     Items& items, std::vector<KeyTable::Tree>& trees) {
   KVD_CHECK(drafts_ == nullptr, "the drafts of an earlier attempt were discarded");
   if (trees.empty()) return Fits{};
   const uint64_t max_bytes = backend_.settings().max_commit_bytes;
-  const bool may_stage = backend_.cluster().has_staging;
-  const auto chosen = Drafts::Choose(items, trees, max_bytes, may_stage);
-  if (!chosen && !may_stage && Drafts::Choose(items, trees, max_bytes, /*may_stage=*/true)) {
-    return StagingNeedsUpgrade(max_bytes);
-  }
+  const auto chosen = Drafts::Choose(items, trees, max_bytes);
   if (!chosen || chosen->empty()) return Fits{};
   drafts_ = std::make_unique<Drafts>(std::exchange(items, {}), max_bytes);
   NeedsDrafts needs;
@@ -49,7 +31,7 @@ void Staging::Run(uint32_t access_revision, Done done) {
   for (const node::KeyWrite& item : drafts_->items()) {
     if (item.if_version) checked_.push_back(table_.At(item.key).key);
   }
-  if (checked_.empty() || !backend_.cluster().has_staging) return BeginDrafts(std::move(done));
+  if (checked_.empty()) return BeginDrafts(std::move(done));
   reservation_.Reserve();
   reader_.Begin(checked_, Extent::kHead);
   backend_.Ask(std::nullopt, reader_.Next(),

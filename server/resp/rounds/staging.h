@@ -36,8 +36,8 @@ class Staging {
       : backend_(backend), table_(table), reader_(reader), reservation_(reservation) {}
 
   // For NeedsDrafts it takes `items`, and the pages that go ahead from `trees`. Call Run() then.
-  [[nodiscard]] std::variant<Fits, NeedsDrafts, Refusal> Plan(Items& items,
-                                                              std::vector<KeyTable::Tree>& trees);
+  [[nodiscard]] std::variant<Fits, NeedsDrafts> Plan(Items& items,
+                                                     std::vector<KeyTable::Tree>& trees);
 
   // `done` must keep this object alive.
   void Run(uint32_t access_revision, Done done);

@@ -45,6 +45,11 @@ std::optional<Reply> RefuseRevoked(const security::Identity& caller, const Comma
   return refusal ? std::optional(ErrorOf(*refusal)) : std::nullopt;
 }
 
+std::string TooManyKeys(size_t keys) {
+  return fmt::format("{} keys cannot be used at one moment, the limit is {}; send them in parts",
+                     keys, Workspace::kMaxKeys);
+}
+
 }  // namespace
 
 size_t BytesOf(const Words& words) {
@@ -138,10 +143,6 @@ void Dialogue::Close() {
   server_.sessions.erase(client_.id);
 }
 
-size_t Dialogue::max_keys() const {
-  return backend_.cluster().has_collections ? Workspace::kMaxKeys : node::kMaxItems;
-}
-
 bool Dialogue::only_listens() const {
   return !client_.subscriptions.empty() && client_.protocol == Protocol::kResp2;
 }
@@ -150,18 +151,13 @@ bool Dialogue::NeedsParts(const Words& words) const {
   const size_t keys = words.size() - 1;
   if (multi_ || keys <= node::kMaxItems) return false;
   constexpr size_t kFitsOneCommit = size_t{3} << 20U;
-  return keys > max_keys() || BytesOf(words) > kFitsOneCommit;
-}
-
-std::string Dialogue::TooManyKeys(size_t keys) const {
-  return fmt::format("{} keys cannot be used at one moment, the limit is {}; send them in parts",
-                     keys, max_keys());
+  return keys > Workspace::kMaxKeys || BytesOf(words) > kFitsOneCommit;
 }
 
 // A SELECT within MULTI does not make up for a refused one, because its EXEC may never come.
 Task Dialogue::Select(const Command& command, Words words) {
   auto error = RefuseDatabase(words[1], backend_.databases());
-  if (error && backend_.cluster().partitions == 0) {
+  if (error && !backend_.cluster().is_known()) {
     has_quit_ = true;  // The database may exist, so the client must not go on in another.
     return Refuse(ErrorOf(ClusterIsUnknown()));
   }
@@ -198,7 +194,7 @@ Task Dialogue::InterpretCall(const Command& command, Words words, const SharedSc
   }
   if (multi_) return Queue(std::move(call));
   Task task = Task::Of(std::move(call));
-  if (task.keys.size() <= max_keys()) return task;
+  if (task.keys.size() <= Workspace::kMaxKeys) return task;
   return Refuse(Reply::Error("ERR " + TooManyKeys(task.keys.size())));
 }
 
@@ -294,7 +290,7 @@ Task Dialogue::Exec(Words& /*words*/) {
   Multi multi = *std::exchange(multi_, std::nullopt);
   Task task = Task::Exec(std::move(multi.calls), TakeWatched());
   if (multi.has_failed || multi.unresolved > 0) return Refuse(ExecAborted(" previous errors."));
-  if (task.keys.size() > max_keys())
+  if (task.keys.size() > Workspace::kMaxKeys)
     return Refuse(ExecAborted(": " + TooManyKeys(task.keys.size())));
   // The rules may have changed since the commands were queued.
   for (const Call& call : task.calls) {
@@ -330,7 +326,7 @@ Task Dialogue::Watch(Words& words) {
   if (!error)
     error =
         RefuseKeys(std::vector<std::string_view>(keys.begin(), keys.end()), kReadsHeads, "watch");
-  if (watched_->size() + keys.size() > max_keys()) {
+  if (watched_->size() + keys.size() > Workspace::kMaxKeys) {
     error = Reply::Error("ERR " + TooManyKeys(watched_->size() + keys.size()));
   }
   if (error) {

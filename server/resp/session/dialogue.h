@@ -85,10 +85,8 @@ class Dialogue {
   };
 
   [[nodiscard]] ServerContext context() { return {client_, backend_, server_}; }
-  [[nodiscard]] size_t max_keys() const;
   [[nodiscard]] bool only_listens() const;
   [[nodiscard]] bool NeedsParts(const Words& words) const;
-  [[nodiscard]] std::string TooManyKeys(size_t keys) const;
   [[nodiscard]] Task Select(const Command& command, Words words);
   [[nodiscard]] std::optional<Reply> RefuseCall(const Call& call);
   [[nodiscard]] bool CannotWrite(const Call& call) const;

@@ -89,7 +89,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
   // A page that has all keys needs no indexes: its versions say what is old.
   void OnFirstPage() {
     if (page_.next.empty()) return BeginDeleting();
-    if (backend_.cluster().partitions > 0) return NoteIndexes();
+    if (backend_.cluster().is_known()) return NoteIndexes();
     Fail(ClusterIsUnknown());
   }
 

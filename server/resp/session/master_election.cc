@@ -51,7 +51,7 @@ node::SentinelReport MasterElection::report() const {
           .master = TextOfAddress(master_.address)};
 }
 
-// A Sentinel that does not tell whom it names, as one of an earlier release, may name this node.
+// A Sentinel that reports no master, for example because it shares none, may name this node.
 bool MasterElection::is_replica() const {
   const auto may_name_it = [this](const auto& peer) {
     return peer.second.master ? peer.second.master == own_.address
@@ -108,8 +108,7 @@ MasterElection::Candidate MasterElection::Elect(const node::ClusterView& view, b
   return own_;
 }
 
-// Without a shared master each node has clients. So may a node without an address, such as one of
-// an earlier release.
+// Without a shared master each node has clients. So may a node without an address.
 std::set<MasterElection::Address> MasterElection::TakeAbandoned() {
   std::set<Address> abandoned = std::exchange(former_masters_, {});
   abandoned.erase(master_.address);

@@ -68,7 +68,7 @@ void ScriptStore::Fetch(std::string owner, std::string sha1, absl::AnyInvocable<
 
 void ScriptStore::Tick() {
   if (catalog_.empty() && unshared_.empty()) return;
-  if (!batch_.empty() || backend_.Now() < refresh_at_ || !backend_.cluster().shares_scripts) return;
+  if (!batch_.empty() || backend_.Now() < refresh_at_ || !backend_.cluster().is_known()) return;
   Refresh(nullptr);
   for (const auto& [owner, sha1] : std::exchange(unshared_, {})) {
     if (SharedScript script = cache_.Find(sha1)) Load(owner, std::move(script));
@@ -76,20 +76,15 @@ void ScriptStore::Tick() {
 }
 
 bool ScriptStore::is_worth_asking() const {
-  return backend_.cluster().shares_scripts && (!outage_ || backend_.Now() >= refresh_at_);
+  return backend_.cluster().is_known() && (!outage_ || backend_.Now() >= refresh_at_);
 }
 
 void ScriptStore::Submit(Request request) {
   if (is_worth_asking()) {
     waiting_.push_back(std::move(request));
     if (batch_.empty()) BeginBatch();
-  } else if (backend_.cluster().partitions == 0) {
-    Finish(request, ClusterIsUnknown());
-  } else if (!outage_ && request.action == Action::kLoad) {
-    Finish(request, Refusal{Reason::kNodeTooOld,
-                            "this needs feature level 8; finish the upgrade of all nodes"});
   } else {
-    Finish(request, outage_);
+    Finish(request, backend_.cluster().is_known() ? outage_ : ClusterIsUnknown());
   }
 }
 

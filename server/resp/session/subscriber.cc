@@ -220,13 +220,7 @@ void Subscribe(const Words& words, const ServerContext& context, Respond respond
   };
   if (std::ranges::all_of(names, is_of_sentinel))
     return respond(AddTopics(kKind, names, {}, context));
-  const ClusterFacts cluster = context.backend.cluster();
-  if (cluster.partitions == 0) return respond(ErrorOf(ClusterIsUnknown()));
-  if (!cluster.has_collections) {
-    return respond(ErrorOf({Reason::kNodeTooOld,
-                            "subscriptions are refused until every node runs a release that has "
-                            "them; finish the upgrade"}));
-  }
+  if (!context.backend.cluster().is_known()) return respond(ErrorOf(ClusterIsUnknown()));
   AddTopicsWhenWatched(kKind, names, context, std::move(respond));
 }
 

@@ -90,9 +90,8 @@ void WaitForReplicas(const Words& words, const ServerContext& context, Respond r
   if (!wanted || !timeout_ms) return respond(NotAnInteger());
   const ClusterFacts cluster = context.backend.cluster();
   const int64_t assured = cluster.replicas / 2;
-  if (*wanted <= assured || assured + 1 >= cluster.replicas || !cluster.counts_replicas) {
+  if (*wanted <= assured || assured + 1 >= cluster.replicas)
     return respond(Reply::Integer(assured));
-  }
   if (std::ranges::count(context.client.written, true) == 0) {
     return respond(Reply::Integer(ReachableReplicas(context)));
   }
@@ -102,7 +101,7 @@ void WaitForReplicas(const Words& words, const ServerContext& context, Respond r
 }
 
 void NoteWritten(const Task& task, const ClusterFacts& cluster, Client& client) {
-  if (cluster.partitions == 0) return;
+  if (!cluster.is_known()) return;
   std::vector<bool>& written = client.written;
   written.resize(cluster.partitions);
   if (task.has(kFlushes)) written.assign(cluster.partitions, true);
@@ -116,8 +115,7 @@ uint32_t ReachableReplicas(const ServerContext& context) {
   const MasterElection& election = context.server.election;
   const auto left = static_cast<int64_t>(cluster.replicas + election.heard()) -
                     static_cast<int64_t>(election.members());
-  const int64_t counted = cluster.counts_replicas ? left - 1 : 0;
-  return static_cast<uint32_t>(std::max<int64_t>(cluster.replicas / 2, counted));
+  return static_cast<uint32_t>(std::max<int64_t>(cluster.replicas / 2, left - 1));
 }
 
 }  // namespace kvd::resp

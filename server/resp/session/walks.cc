@@ -88,7 +88,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void Ask(absl::AnyInvocable<void(ScanPage&)> then) {
     if (task_.is_cancelled()) return End(WalkCancelled());
-    if (request_.partition && backend_.cluster().partitions == 0) {
+    if (request_.partition && !backend_.cluster().is_known()) {
       return Fail(ClusterIsUnknown());
     }
     request_.accepts_parts = true;
@@ -194,7 +194,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void CountNextRange() {
     if (uncounted_.empty()) return End(Reply::Integer(count_));
-    if (backend_.cluster().partitions == 0) return Fail(ClusterIsUnknown());
+    if (!backend_.cluster().is_known()) return Fail(ClusterIsUnknown());
     // A count holds no keys. With its share, it would keep further callers from joining the scan.
     if (found_bytes_ == 0) memory_.Release(task_.walk_memory);
     counter_.Count(task_, database_, uncounted_.back(), [self = shared_from_this()](Reply counted) {

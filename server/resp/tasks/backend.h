@@ -52,16 +52,10 @@ struct ClusterFacts {
   uint32_t partitions = 0;
   uint32_t replicas = 0;  // Of each partition.
   bool has_key_tags = false;
-  bool has_reservations = false;
-  bool has_collections = false;  // And with them patches, databases and messages.
   bool was_founded_with_databases = false;
   bool allows_parts = false;
-  bool has_staging = false;
-  bool shares_scripts = false;
-  bool has_consumer_groups = false;
-  bool was_founded_with_shared_master = false;
-  bool counts_replicas = false;
-  bool has_large_values = false;
+
+  [[nodiscard]] bool is_known() const { return partitions > 0; }
 };
 
 [[nodiscard]] ClusterFacts FactsOf(const topology::Topology& topology,
@@ -120,7 +114,7 @@ class Backend {
   [[nodiscard]] uint32_t databases() {
     const ClusterFacts facts = cluster();
     const uint32_t by_default = facts.was_founded_with_databases ? config::kMaxRespDatabases : 1;
-    return facts.has_collections ? settings().resp.databases.value_or(by_default) : 1;
+    return facts.is_known() ? settings().resp.databases.value_or(by_default) : 1;
   }
 };
 

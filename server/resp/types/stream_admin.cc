@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "common/features.h"
 #include "server/resp/commands/arguments.h"
 #include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
@@ -62,7 +61,6 @@ StreamId ReadLastDeliveredId(std::string_view word, const ConsumerGroup& group, 
 }
 
 Reply XGroupCreate(const Words& words, Workspace& keys) {
-  keys.Require(Feature::kConsumerGroups, keys.around().has_consumer_groups);
   const XGroupOptions options = ReadXGroupOptions(words, keys);
   if (!options.makes_stream) RequireStreamOfGroup(words, keys);
   ConsumerGroup group(words[2], words[3], keys);

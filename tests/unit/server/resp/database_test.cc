@@ -57,8 +57,8 @@ TEST_F(SelectTest, WatchRemembersItsDatabase) {
 TEST_F(SelectTest, RefusedSelectKeepsTheDatabaseAndProtectsIt) {
   EXPECT_THAT(Say("SELECT 1\nSELECT 16\nGET a"), EndsWith("$1 1"));
   EXPECT_THAT(Say("FLUSHDB"), HasSubstr("may not flush"));
-  backend_.has_collections = false;
-  EXPECT_THAT(Say("SELECT 2"), StartsWith("-ERR DB index is out of range"));
+  backend_.knows_cluster = false;
+  EXPECT_THAT(Say("SELECT 2"), EndsWith("(NODE_JOINING)"));
 }
 
 }  // namespace

@@ -221,9 +221,6 @@ TEST_F(SentinelTest, NodesBesideTheMasterAreReplicasThatStillTakeWrites) {
 TEST_F(SentinelTest, NamesNoMoreReplicasThanWaitCanReach) {
   Session& client = Listener("PING");
   MastersWithout({});
-  backend_.counts_replicas = false;
-  EXPECT_THAT(Say(client, "SENTINEL REPLICAS kvd"), StartsWith("*1 "));
-  backend_.counts_replicas = true;
   backend_.replicas = 1;
   EXPECT_EQ(Say(client, "SENTINEL REPLICAS kvd"), "*0");
   backend_.replicas = 3;

@@ -266,7 +266,6 @@ node::Result FakeBackend::Write(const node::KeyWrite& write) {
   if (write.action == Action::kPut) keys[write.key] = {write.value, version_, end};
   if (write.action == Action::kTouch) keys[write.key] = {old.value, version_, end};
   if (write.is_patch()) {
-    KVD_CHECK(has_collections, "a patch needs its feature level");
     keys[write.key] = {partition::ApplyPatch(write.value, old.value).value(), version_, end};
   }
   if (write.has_edit()) Edit(write, end);

@@ -83,30 +83,16 @@ class FakeBackend final : public Backend {
   }
   const Settings& settings() override { return in_effect; }
   ClusterFacts cluster() override {
-    return {kPartitions,
-            replicas,
-            false,
-            has_reservations,
-            has_collections,
-            true,
-            has_collections && allows_parts,
-            has_collections && has_staging,
-            shares_scripts,
-            has_collections && has_consumer_groups,
-            false,
-            counts_replicas,
-            has_collections && has_large_values};
+    if (!knows_cluster) return {};
+    return {.partitions = kPartitions,
+            .replicas = replicas,
+            .was_founded_with_databases = true,
+            .allows_parts = allows_parts};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
-  bool has_reservations = true;
-  bool has_collections = true;
+  bool knows_cluster = true;
   bool allows_parts = true;
-  bool has_staging = true;
-  bool shares_scripts = true;
-  bool has_consumer_groups = true;
-  bool counts_replicas = true;
-  bool has_large_values = true;
   uint32_t replicas = 3;
   std::map<PartitionId, int64_t> lagging;  // How many of its replicas lack the last write.
   bool holds_updates = false;              // Watches report nothing meanwhile.

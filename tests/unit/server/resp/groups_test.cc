@@ -125,12 +125,6 @@ TEST_F(GroupsTest, AConsumerNeedsTheRightToWriteWhateverItIsCalled) {
   EXPECT_THAT(ReadNew("streams NOACK"), StartsWith("*1 *2 $1 s *3"));
 }
 
-TEST_F(GroupsTest, AHalfUpgradedClusterRefusesAGroup) {
-  backend_.has_consumer_groups = false;
-  EXPECT_THAT(Say("XGROUP CREATE t g 0 MKSTREAM"), HasSubstr("needs feature level 8"));
-  EXPECT_FALSE(backend_.keys.contains("t"));
-}
-
 TEST_F(GroupsTest, TheStoredFormNeverChanges) {
   Say("XCLAIM s g c 0 1 FORCE TIME 5 RETRYCOUNT 7");
   const std::string value = backend_.keys.at("s").value;

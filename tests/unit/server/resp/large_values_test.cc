@@ -267,14 +267,6 @@ TEST_F(LargeValuesTest, OperatorsKeepTheirBounds) {
   }
 }
 
-TEST_F(LargeValuesTest, TheyAreRefusedUntilTheUpgradeHasEnded) {
-  backend_.has_large_values = false;
-  for (const std::string write : {"SET s ", "APPEND s ", "HSET h f ", "RPUSH l ", "XADD x * f "}) {
-    EXPECT_THAT(Say(write + large_), HasSubstr("needs feature level 10")) << write;
-  }
-  EXPECT_THAT(backend_.keys, IsEmpty());
-}
-
 TEST_F(LargeValuesTest, RefusedDraftLeavesTheOldValue) {
   Say("SET s " + large_);
   backend_.in_effect.max_commit_bytes = 3000;

@@ -454,13 +454,6 @@ TEST_F(StagingTest, AWriterThatReadsMuchReservesFirmlyOnlyAfterAnOrdinaryReserva
   EXPECT_EQ(commons_.scheduler.counts().conflicts, 2U);
 }
 
-TEST_F(StagingTest, AHalfUpgradedClusterSaysWhatItLacksAndStillCopies) {
-  EXPECT_EQ(PushMany(), ":200");
-  backend_.has_staging = false;
-  EXPECT_THAT(PushMany(), HasSubstr("needs feature level 8"));
-  EXPECT_EQ(Say("RENAME l m\nLLEN m"), "+OK :200");
-}
-
 TEST_F(PagesTest, MembersThatDifferOnlyAtTheirEndDoNotOverfillTheRoot) {
   constexpr uint64_t kValueBytes = 4096;
   backend_.in_effect.limits.max_value_bytes = kValueBytes;

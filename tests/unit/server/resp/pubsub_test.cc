@@ -63,13 +63,11 @@ TEST_F(PubSubTest, SubscribeAndPublishAnswerOnlyAfterTheWatchHas) {
   }
 }
 
-TEST_F(PubSubTest, SubscribeIsRefusedDuringAnOutageOrAnUpgrade) {
+TEST_F(PubSubTest, SubscribeIsRefusedDuringAnOutage) {
   backend_.holds_updates = true;
   Say("SUBSCRIBE c");
   Tick(Broker::kTimeToCatchUp);
   EXPECT_THAT(Heard(session_), StartsWith("-CLUSTERDOWN"));
-  backend_.has_collections = false;
-  EXPECT_THAT(Say("SUBSCRIBE c"), HasSubstr("finish the upgrade"));
   EXPECT_EQ(Say("GET k"), "$-1");
 }
 

@@ -268,13 +268,14 @@ TEST_F(RoundTest, APopIsAPatchWhichAFullDiskTakes) {
   EXPECT_TRUE(last_commit_.at(0).is_patch());
 }
 
-TEST_F(RoundTest, AHalfUpgradedClusterGetsNoNewFormat) {
-  backend_.has_collections = false;
-  EXPECT_EQ(Say("HSET h a 1 b 2"), ":2");
-  EXPECT_EQ(Say("HDEL h a"), ":1");
-  for (const char* command : {"LPUSH q a", "BLPOP q 0", "PUBLISH c m"}) {
-    EXPECT_THAT(Say(command), EndsWith("(NODE_TOO_OLD)")) << command;
+TEST_F(RoundTest, ANodeThatKnowsNoClusterAsksClientsToTryAgain) {
+  backend_.knows_cluster = false;
+  backend_.in_effect.limits.max_value_bytes = 16;
+  for (const char* command : {"LPUSH q a", "XGROUP CREATE s g 0 MKSTREAM", "BLPOP q 0",
+                              "PUBLISH c m", "SUBSCRIBE c", "SET k longer-than-one-value"}) {
+    EXPECT_THAT(Say(command), EndsWith("try again (NODE_JOINING)")) << command;
   }
+  EXPECT_TRUE(backend_.keys.empty());
 }
 
 TEST_F(RoundTest, MessagesAreTheFirstItemAndInPartitionZero) {

@@ -109,16 +109,14 @@ TEST_F(ScriptStoreTest, AReaderRunsLoadedScriptsByItsOwnRightsAndCannotFlushThem
   EXPECT_EQ(Say(far_, run_), ":1");
 }
 
-TEST_F(ScriptStoreTest, AHalfUpgradedClusterStoresAScriptOnlyAfterTheUpgrade) {
-  backend_.shares_scripts = false;
-  EXPECT_EQ(Say("SCRIPT FLUSH\n" + load_), "+OK $40 " + sha1_);
+TEST_F(ScriptStoreTest, AScriptIsStoredOnceTheNodeKnowsItsCluster) {
+  backend_.knows_cluster = false;
+  EXPECT_EQ(Say(load_), "$40 " + sha1_);
   TickBoth();
-  EXPECT_THAT(Say(far_, run_), StartsWith("-NOSCRIPT"));
   EXPECT_THAT(backend_.served, IsEmpty());
-  EXPECT_EQ(Say(run_), ":1");
-  backend_.shares_scripts = true;
+  backend_.knows_cluster = true;
   TickBoth();
-  EXPECT_EQ(Say(far_, run_), ":2");
+  EXPECT_EQ(Say(far_, run_), ":1");
 }
 
 TEST_F(ScriptStoreTest, ALoadDuringAnOutageIsLoggedAndStoredAfterIt) {

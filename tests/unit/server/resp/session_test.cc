@@ -72,8 +72,7 @@ TEST_F(SessionTest, AnOutageIsAnErrorThatClientsRepeat) {
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), ":0");
   backend_.Put("a", "1");
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-CLUSTERDOWN"));
-  backend_.has_collections = false;  // So a round takes 1000 keys.
-  EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-ERR for a part of the keys"));
+  EXPECT_THAT(Say("DEL a" + Numbered("k", 16'001)), StartsWith("-ERR for a part of the keys"));
 }
 
 TEST_F(SessionTest, AnOutageRefusesTheRestOfAPipelineWhichClientsRepeatAsAWhole) {
@@ -158,13 +157,6 @@ TEST_F(SessionTest, ACommandThatHasWaitedForALargeWriteAlsoOutwaitsItsLocks) {
     return locked;
   };
   EXPECT_EQ(Say("APPEND k !"), ":1");
-}
-
-TEST_F(SessionTest, AHalfUpgradedClusterIsNotAskedToReserve) {
-  backend_.has_reservations = false;
-  Interfere("k", 1);
-  EXPECT_EQ(Say("APPEND k !"), ":7");
-  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "get", "put"));
 }
 
 TEST_F(SessionTest, BlindWritesThatAreLinkedByKeysShareACommit) {

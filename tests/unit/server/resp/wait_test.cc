@@ -80,8 +80,6 @@ TEST_F(WaitTest, ClaimsOnlyTheMajorityIfNobodyCounts) {
   Say("SET a 1");
   backend_.before = [](const node::Operation&) { return Refusal{Reason::kNoMajority, "no"}; };
   EXPECT_EQ(Say("WAIT 2 0"), ":1");
-  backend_.counts_replicas = false;
-  EXPECT_EQ(Time("WAIT 2 0", ":1"), 0);
 }
 
 TEST_F(WaitTest, FollowsTheNumberOfReplicas) {
