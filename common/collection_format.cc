@@ -298,20 +298,6 @@ std::string_view PieceIn(std::string_view part) {
   return is_leaf && in.String() ? in.String().value_or("") : "";
 }
 
-bool HasLargeValues(std::string_view root) {
-  return PagedHeadOf(root).value_or(PagedHead()).has_large_values;
-}
-
-bool HasGroups(std::string_view value) {
-  if (TypeOf(value) != Type::kStream) return false;
-  if (const auto head = PagedHeadOf(value)) {
-    ByteReader in(value.substr(PagedHead::kBytes));
-    ReadBytesBeforeGroups(*head, in);
-    return in.ok() && !in.exhausted();
-  }
-  return ByteReader(value.substr(kFormatAt)).U8() == kFormatWithGroups;
-}
-
 // Where only one has pages, the attributes and the count decide: XADD, XDEL and XTRIM change them.
 bool HaveSameEntries(std::string_view before, std::string_view after) {
   const auto old = StoredEntriesOf(before);

@@ -124,12 +124,6 @@ struct PagedHead {
 // What a part of a large string holds of it. Empty for an inner page.
 [[nodiscard]] std::string_view PieceIn(std::string_view part);
 
-// Whether `root` needs Feature::kLargeValues.
-[[nodiscard]] bool HasLargeValues(std::string_view root);
-
-// Whether `value` is a stream with consumer groups, or its root. See Feature::kConsumerGroups.
-[[nodiscard]] bool HasGroups(std::string_view value);
-
 // Whether both values are streams that differ at most in their groups, or in how they are stored.
 [[nodiscard]] bool HaveSameEntries(std::string_view before, std::string_view after);
 

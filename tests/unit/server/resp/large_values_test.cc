@@ -175,12 +175,16 @@ TEST_F(LargeValuesTest, RandomCommandsAnswerAsWithValuesThatFit) {
 }
 
 TEST_F(LargeValuesTest, WhatFitsOneValueKeepsItsForm) {
+  const auto has_large_values = [&](const std::string& key) {
+    const auto head = collection::PagedHeadOf(backend_.keys.at(key).value);
+    return head && head->has_large_values;
+  };
   Say("SET s " + large_.substr(0, 2048) + "\nRPUSH l a " + large_.substr(0, 2040));
   EXPECT_EQ(backend_.keys.at("s").value, large_.substr(0, 2048));
-  EXPECT_FALSE(collection::HasLargeValues(backend_.keys.at("l").value));
+  EXPECT_FALSE(has_large_values("l"));
   Say("APPEND s v\nRPUSH l " + large_);
   EXPECT_EQ(collection::LengthOfLargeString(backend_.keys.at("s").value), 2049U);
-  EXPECT_TRUE(collection::HasLargeValues(backend_.keys.at("l").value));
+  EXPECT_TRUE(has_large_values("l"));
 }
 
 TEST_F(LargeValuesTest, ToolsJoinAStringFromItsPartsInTheirOrder) {

@@ -152,17 +152,6 @@ TEST_F(PagesTest, MemoryUsageAgreesWithWhatToolsReadFromTheRoot) {
   }
 }
 
-TEST_F(PagesTest, RootTellsWhetherItsStreamHasGroups) {
-  for (const int entries : {1, 1000}) {
-    for (int i = 0; i < entries; ++i) Say("XADD s * f v");
-    ASSERT_EQ(collection::PagedHeadOf(backend_.keys.at("s").value).has_value(), entries > 1);
-    Say("XGROUP CREATE s g 0");
-    EXPECT_TRUE(collection::HasGroups(backend_.keys.at("s").value));
-    Say("XGROUP DESTROY s g");
-    EXPECT_FALSE(collection::HasGroups(backend_.keys.at("s").value));
-  }
-}
-
 TEST_F(PagesTest, MemoryUsageCountsPagesWithoutReadingThem) {
   PushMegabytes(2);
   backend_.served.clear();
