@@ -1,8 +1,8 @@
-"""The port for Redis clients through a rolling upgrade.
+"""The port for Redis clients through a rolling upgrade from the last release.
 
-Hashes and scripts answer as in the release, at old and new nodes. What the release lacks is refused
-until the last node is upgraded. The release's kvctl then copies every type whole. Once the
-operator has allowed large collections, a kvctl before 0.10.0 fails at one, and copies no part.
+Old and new nodes give the same replies and share their data, also after a rollback. The kvctl of
+either release copies every type whole. A cluster that was founded before there were large
+collections gets them when the upgrade has ended, and not while an old node may return.
 """
 
 import os
@@ -37,25 +37,18 @@ RELEASED: list[Command] = [
     ("pexpireat", "h", 4 * 10**12), ("hdel", "h", ""), ("pexpiretime", "h"),
     ("watch", "h"), ("hset", "h", "a", 8), ("multi",), ("exec",),
     *(("eval", script, 1, "h", "argument") for script in SCRIPTS),
-    ("copy", "h", "g"), ("rename", "g", "h"), ("hgetall", "h"), ("del", "h"), ("select", 1)]
+    ("copy", "h", "g"), ("rename", "g", "h"), ("hgetall", "h"), ("del", "h"),
+    ("publish", "news", "a"), ("select", 1)]
+GROW: Command = ("rpush", "list", *[b"v" * 1000] * 700)  # Two of these exceed one value.
+VALUE = b"v" * 3_000_000
 # Each write, and how to read what it has stored.
 COLLECTIONS: dict[Command, Command] = {
-    ("rpush", "list", "a", "b"): ("lrange", "list", 0, -1),
+    GROW: ("lrange", "list", 0, -1),
     ("sadd", "set", "a", "b"): ("smembers", "set"),
     ("zadd", "zset", 2, "a", 1, "b"): ("zrange", "zset", 0, -1, "withscores"),
-    ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+")}
-GROW: Command = ("rpush", "list", *[b"v" * 1000] * 700)
-TO_OLD_CLUSTER = "--allow-lower-versions"  # Releases up to 0.13.0 begin their versions at 0.
-CREATE_GROUP: Command = ("xgroup", "create", "grouped", "g", 0, "mkstream")
-VALUE = b"v" * 3_000_000
-LARGE_VALUES: dict[Command, Command] = {
+    ("xadd", "stream", "*", "a", "b"): ("xrange", "stream", "-", "+"),
     ("set", "big-string", VALUE): ("get", "big-string"),
     ("hset", "big-hash", "f", VALUE): ("hget", "big-hash", "f")}
-REFUSAL = ("list", "is a large collection", "newer than 0.9.0")
-GAINED: list[Command] = [
-    *COLLECTIONS, ("publish", "news", "a"),
-    ("eval", "redis.call('set', KEYS[1], 1) redis.call('lpush', KEYS[2], 1)", 2, "half", "list"),
-    ("subscribe", "news")]
 
 
 def expect(what: str, found: Any, expected: Any) -> None:
@@ -85,25 +78,17 @@ def check_as_released(cluster: RespCluster, replies: list[Any], fields: dict[byt
                [1, [word for pair in sorted(fields.items()) for word in pair]])
 
 
-def check_refused(cluster: RespCluster, node: str) -> None:
-    for words, reply in zip(GAINED, say(cluster, node, *GAINED)):
-        if not isinstance(reply, Error) or "NODE_TOO_OLD" not in reply.line:
-            sys.exit(f"{node} of a half-upgraded cluster answers {words} with {reply}")
-    expect("the keys after these refusals", say(cluster, node, ("keys", "*")), [[b"large"]])
-
-
-def check_group_refused(cluster: RespCluster, node: str) -> None:
-    reply, exists = say(cluster, node, CREATE_GROUP, ("exists", "grouped"))
-    expect(f"a consumer group in a half-upgraded cluster: {reply}",
-           ("NODE_TOO_OLD" in str(reply), exists), (True, 0))
-
-
-def deliver_to_group(cluster: RespCluster) -> None:
-    """So many entries that the stream has pages, if those are allowed."""
-    *_, pending = say(cluster, "n1", *[("xadd", "grouped", "*", "a", "b")] * 100,
-                      ("xreadgroup", "group", "g", "c", "streams", "grouped", ">"),
-                      ("xpending", "grouped", "g"))
-    expect(f"pending entries: {pending}", pending[0], 100)
+def check_collections_are_shared(cluster: RespCluster) -> None:
+    """Every node reads what any node has written."""
+    for writer in cluster.nodes:
+        expect(f"errors of writes at {writer}",
+               [reply for reply in say(cluster, writer, *COLLECTIONS) if isinstance(reply, Error)],
+               [])
+        stored = say(cluster, writer, *COLLECTIONS.values())
+        for reader in cluster.nodes:
+            expect(f"the writes of {writer} at {reader}",
+                   say(cluster, reader, *COLLECTIONS.values()), stored)
+        say(cluster, writer, ("ltrim", "list", 0, 699))
 
 
 def check_watch(kvctl: Path, cluster: RespCluster) -> None:
@@ -121,12 +106,11 @@ def check_watch(kvctl: Path, cluster: RespCluster) -> None:
             watch.terminate()
 
 
-def ways_to_copy(target: RespCluster, folder: Path,
-                 *restore_options: str) -> list[tuple[list[str], list[str]]]:
+def ways_to_copy(target: RespCluster, folder: Path) -> list[tuple[list[str], list[str]]]:
     """For each, the words of kvctl at the source, and any that follow at the target."""
     folder.mkdir()
     backup, export = str(folder / "backup"), str(folder / "export.jsonl")
-    return [(["backup", "create", backup], ["restore", backup, *restore_options]),
+    return [(["backup", "create", backup], ["restore", backup]),
             (["export", export], ["import", export]),
             (["replicate", "", "--confirm=demo", "--once", f"--to={target.endpoints()}",
               f"--state={folder}/copy.json"], [])]
@@ -136,8 +120,11 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
     """Messages are no keys, and every copy has the collections and their consumer groups."""
     reads: list[Command] = [("keys", "*"), ("hgetall", "large"), *COLLECTIONS.values(),
                             ("xinfo", "stream", "grouped", "full", "count", 0)]
-    await_that("a group is created", lambda: say(cluster, "n1", CREATE_GROUP) == ["OK"])
-    deliver_to_group(cluster)
+    *_, pending = say(cluster, "n1", ("xgroup", "create", "grouped", "g", 0, "mkstream"),
+                      *[("xadd", "grouped", "*", "a", "b")] * 100,
+                      ("xreadgroup", "group", "g", "c", "streams", "grouped", ">"),
+                      ("xpending", "grouped", "g"))
+    expect(f"pending entries: {pending}", pending[0], 100)
     stored = say(cluster, "n1", *reads)
     expect("kvctl count", ask(kvctl, cluster.endpoints(), "count"), {"count": len(stored[0])})
     for way in ways_to_copy(target, folder):
@@ -148,160 +135,66 @@ def check_tools(kvctl: Path, cluster: RespCluster, target: RespCluster, folder: 
     say(cluster, "n1", ("del", "grouped"))
 
 
-def check_groups_stay_out(kvctl: Path, kvd: Path, cluster: RespCluster, folder: Path,
-                          *restore_options: str) -> None:
-    """No copy brings a stream with groups, small or in pages, to a `kvd` at feature level 7."""
-    folder.mkdir()
-    target = RespCluster(folder, ("n1",))
-    with mock.patch.dict(os.environ, KVD_MAX_FEATURE_LEVEL="7"):
-        target.start_all(kvd)
-    try:
-        say(cluster, "n1", ("flushall",), CREATE_GROUP)
-        for size in ("small", "large"):
-            if size == "large":
-                deliver_to_group(cluster)
-            for at_source, at_target in ways_to_copy(target, folder / size, *restore_options):
-                ran = run(kvctl, cluster.endpoints(), *at_source)
-                if at_target:
-                    ran = run(kvctl, target.endpoints(), *at_target)
-                expect(f"{size} groups by {at_source[0]} to level 7: {ran.stderr}",
-                       (ran.returncode != 0, "consumer groups" in ran.stderr,
-                        say(target, "n1", ("exists", "grouped"))), (True, True, [0]))
-    finally:
-        target.end()
+def restart(cluster: RespCluster, node: str, programs: Path) -> None:
+    cluster.stop(node)
+    cluster.start(node, programs / "kvd")
+    await_that(f"{node} is back", cluster.is_ready)
 
 
-def check_large_values(old: Path, new: Path, folder: Path) -> None:
-    """They are refused until the upgrade has ended. The release's kvctl then copies them."""
+def check_upgrade(old: Path, new: Path, folder: Path) -> None:
     (folder / "target").mkdir(parents=True)
     cluster, target = RespCluster(folder), RespCluster(folder / "target", ("n1",))
     try:
         cluster.start_all(old / "kvd")
-        for node in cluster.nodes:
-            for each in cluster.nodes:
-                told = "max_value_bytes" if each >= node else "needs feature level 10"
-                for reply in say(cluster, each, *LARGE_VALUES):
-                    expect(f"a large value at {each}: {reply}", told in str(reply), True)
-            cluster.stop(node)
-            cluster.start(node, new / "kvd")
-            await_that(f"{node} is upgraded", cluster.is_ready)
-        await_that("large values are taken", lambda: not any(
-            isinstance(reply, Error) for reply in say(cluster, "n1", *LARGE_VALUES)))
-        target.start_all(old / "kvd")
-        for at_source, at_target in ways_to_copy(target, folder / "refused", TO_OLD_CLUSTER):
-            ran = run(new / "kvctl", cluster.endpoints(), *at_source)
-            if at_target:
-                ran = run(new / "kvctl", target.endpoints(), *at_target)
-            expect(f"large values by {at_source[0]} to the release: {ran.stderr}",
-                   ("feature level 10" in ran.stderr, say(target, "n1", ("dbsize",))), (True, [0]))
-        target.wipe("n1")
+        fields, replies = dict(FIELDS), released_replies(cluster, "n1")
+        say(cluster, "n1", ("hset", "large", *(word for pair in fields.items() for word in pair)))
+        for node, programs in (("n1", new), ("n1", old), ("n1", new), ("n2", new), ("n3", new)):
+            restart(cluster, node, programs)
+            check_as_released(cluster, replies, fields)
+            check_collections_are_shared(cluster)
+        check_watch(old / "kvctl", cluster)
         target.start_all(new / "kvd")
-        for way in ways_to_copy(target, folder / "copied"):
-            for where, words in zip((cluster, target), filter(None, way)):
-                run(old / "kvctl", where.endpoints(), *words).check_returncode()
-            expect(f"large values after {way[0][0]}",
-                   say(target, "n1", *LARGE_VALUES.values(), ("flushall",)), [VALUE, VALUE, "OK"])
+        check_tools(old / "kvctl", cluster, target, folder / "released")
+        check_tools(new / "kvctl", cluster, target, folder / "built")
     finally:
         cluster.end()
         target.end()
 
 
-def check_not_allowed(cluster: RespCluster) -> None:
-    """A list grows as one value, and its refusal at the limit names the setting."""
-    length, refusal = say(cluster, "n1", GROW, GROW)
-    expect(f"a list at its limit: {refusal}",
-           (length, "large_collections" in str(refusal), cluster.stored_parts()), (703, True, 0))
+def named_masters(cluster: RespCluster) -> set[tuple[bytes, ...]]:
+    return {tuple(say(cluster, node, ("sentinel", "get-master-addr-by-name", "kvd"))[0])
+            for node in cluster.nodes}
 
 
-def allow_large(cluster: RespCluster) -> None:
-    cluster.reload("limits: { large_collections: true }")
-    await_that("the list outgrows a value", lambda: say(cluster, "n1", GROW) == [1403])
-
-
-def check_tools_stop(old: Path, new: Path, cluster: RespCluster, target: RespCluster,
-                     folder: Path) -> None:
-    """The old kvctl neither reads a large list, nor the files that the new one makes of it."""
-    def fails(where: RespCluster, words: list[str], *told: str) -> None:
-        ran = run(old, where.endpoints(), *words)
-        if ran.returncode == 0 or not all(word in ran.stderr for word in told):
-            sys.exit(f"{words} of the release: rc {ran.returncode}, {ran.stderr}")
-        expect(f"the list after {words}", say(target, "n1", ("exists", "list"), ("flushall",)),
-               [0, "OK"])
-
-    for command in ("get", "scan", "watch"):
-        fails(cluster, [command, "list"], *REFUSAL)
-    for at_source, at_target in ways_to_copy(target, folder):
-        fails(cluster, at_source, *REFUSAL)
-        if at_target:
-            fails(target, at_target)  # Nothing is left that passes for a copy.
-            run(new, cluster.endpoints(), *at_source).check_returncode()
-            fails(target, at_target)
-
-
-def check_names_work(kvctl: Path, cluster: RespCluster) -> None:
-    """What needs no value treats a large list like any key."""
-    for line in ("keys list", "count", "exists list", "ttl list --set 1h"):
-        run(kvctl, cluster.endpoints(), *line.split()).check_returncode()
-    expect("the list after a touch", say(cluster, "n2", ("lindex", "list", 700)), [GROW[-1]])
-    ask(kvctl, cluster.endpoints(), "del", "list")
-    await_that("its parts are gone", lambda: cluster.stored_parts() == 0)
-
-
-def upgrade(cluster: RespCluster, new: Path, gains_collections: bool) -> None:
-    fields, replies = dict(FIELDS), released_replies(cluster, "n1")
-    gains_groups = isinstance(say(cluster, "n1", ("xgroup", "help"))[0], Error)
-    say(cluster, "n1", ("hset", "large", *(word for pair in fields.items() for word in pair)))
-    for node in cluster.nodes:
-        cluster.stop(node)
-        cluster.start(node, new / "kvd")
-        await_that(f"{node} is upgraded", cluster.is_ready)
-        if node == cluster.nodes[-1]:
-            await_that("all nodes take messages", lambda: all(
-                say(cluster, each, ("publish", "news", "a")) == [0] for each in cluster.nodes))
-        elif gains_collections:
-            check_refused(cluster, node)
-        if gains_groups and node != cluster.nodes[-1]:
-            check_group_refused(cluster, node)
-        check_as_released(cluster, replies, fields)
-    expect("errors after the upgrade",
-           [reply for reply in say(cluster, "n1", *GAINED) if isinstance(reply, Error)], [])
+def check_defaults_of_old_cluster(old: Path, new: Path, folder: Path) -> None:
+    """In the release, a cluster founded at level 6 has no large collections or shared master."""
+    folder.mkdir()
+    cluster = RespCluster(folder, settings="resp: { sentinel_name: kvd }")
+    try:
+        with mock.patch.dict(os.environ, KVD_MAX_FEATURE_LEVEL="6"):
+            cluster.start_all(old / "kvd")
+        for node in cluster.nodes:
+            restart(cluster, node, old)
+        await_that("the cluster has the release's level", lambda: all(
+            say(cluster, node, ("publish", "news", "a")) == [0] for node in cluster.nodes))
+        expect("the masters in the release", len(named_masters(cluster)), 3)
+        for node in ("n2", "n3"):
+            restart(cluster, node, new)
+            expect(f"a list at {node}", say(cluster, node, ("del", "list"), GROW)[1], 700)
+            expect("an old node renames it",
+                   say(cluster, "n1", ("rename", "list", "l"), ("rename", "l", "list")), ["OK"] * 2)
+            for host, port in named_masters(cluster):
+                with Client(f"{host.decode()}:{port.decode()}") as master:
+                    expect("the role of a named master", master("role")[0], b"master")
+        restart(cluster, "n1", new)
+        await_that("the list outgrows a value", lambda: say(cluster, "n1", GROW) == [1400])
+        await_that("all Sentinels name one master", lambda: len(named_masters(cluster)) == 1)
+    finally:
+        cluster.end()
 
 
 def check_redis_port(old: Path, new: Path, folder: Path) -> None:
-    if b"--resp-listen" not in subprocess.check_output([old / "kvd", "--help"]):
-        return
-    (folder / "target").mkdir()
-    cluster, target = RespCluster(folder), RespCluster(folder / "target", ("n1",))
-    try:
-        cluster.start_all(old / "kvd")
-        gains_collections = say(cluster, "n1", ("llen", "list")) != [0]
-        upgrade(cluster, new, gains_collections)
-        check_watch(old / "kvctl", cluster)
-        target.start_all(new / "kvd")
-        if gains_collections:
-            check_not_allowed(cluster)
-        else:
-            expect("a list that fits a value", say(cluster, "n1", GROW), [703])
-        check_tools(old / "kvctl", cluster, target, folder / "small")
-        print("hashes and scripts are as they were, and the release copies every type")
-        allow_large(cluster)
-        check_watch(old / "kvctl", cluster)
-        if gains_collections:
-            check_tools_stop(old / "kvctl", new / "kvctl", cluster, target, folder / "stopped")
-        else:
-            check_tools(old / "kvctl", cluster, target, folder / "released")
-        check_tools(new / "kvctl", cluster, target, folder / "large")
-        check_names_work(old / "kvctl", cluster)
-        print("the release copies a large list whole or stops, and this build copies it")
-        if not gains_collections:
-            check_groups_stay_out(new / "kvctl", old / "kvd", cluster, folder / "old",
-                                  TO_OLD_CLUSTER)
-            check_groups_stay_out(old / "kvctl", new / "kvd", cluster, folder / "held")
-            print("no copy brings consumer groups below their feature level")
-    finally:
-        cluster.end()
-        target.end()
-    sample = subprocess.check_output([old / "kvd", "--print-config=sample"])
-    if b"max_command_bytes" in sample and b"max_value_bytes: 32MiB" not in sample:
-        check_large_values(old, new, folder / "values")
-        print("large values wait for the end of the upgrade, and the release copies them")
+    check_upgrade(old, new, folder / "upgrade")
+    print("old and new nodes give the same replies, and both kvctl copy every type")
+    check_defaults_of_old_cluster(old, new, folder / "defaults")
+    print("an old cluster gets large collections and a shared master with the upgrade")
