@@ -117,9 +117,8 @@ struct RequestLimits {
 // cannot rename or copy a key that has some. Such a cluster gets them when the upgrade has ended.
 [[nodiscard]] inline bool AllowsParts(const topology::Topology& cluster,
                                       std::optional<bool> large_collections) {
-  constexpr uint32_t kFirstLevelWithParts = 7;
   return large_collections.value_or(cluster.Permits(Feature::kPartsByDefault) ||
-                                    cluster.founding_level >= kFirstLevelWithParts);
+                                    cluster.WasFoundedWith(Feature::kParts));
 }
 
 // The lowest replication factor at which groups keep a majority while a node is wiped and refilled.
