@@ -16,11 +16,15 @@ import yaml
 from cert_manager import issue
 from control_plane import ROOT, ControlPlane, eventually
 from harness import fetch
+from harness.fixtures import meanwhile
 from harness.manual import procedures
 from kubelet import CONTROLLERS, IMAGE, Kubelet
+from programs import programs_of
 
 PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
 BEFORE_THE_CHART, FIRST_CHART = "d5626d4", "821e2f4"
+RELEASE = "42f0fbb"  # 0.13.0, the last release with files for Kustomize.
+OLD_IMAGE = "kvd:latest"  # As those files name it.
 SMALL = "partitions: 16\nallowFewerReplicas: true\nsettings: { timeouts: { drain_delay: 0s } }\n"
 
 
@@ -199,7 +203,9 @@ class ValuesTest(Case):
 
 class GuideTest(Case):
     def test_every_command_of_the_pages(self):
+        self.addCleanup(sh, "kubectl delete namespace kvd --ignore-not-found")
         blocks = procedures(*PAGES)
+        del blocks["Move from Kustomize"]  # See ReleaseTest.
         (values,) = procedures(*PAGES, language="yaml")["Install"]
         (plane.home / "kvd.yaml").write_text(values + SMALL)
         for heading, result in {"Install": "OK\n$", "Upgrade and scale": "REVISION: 3",
@@ -422,6 +428,56 @@ class BackupTest(Case):
         self.assertEqual(self.kvctl("count", "new-kvd-0"), "1\n")
         self.job("new-kvd-restore", "UNDO=yes")
         self.assertEqual(self.kvctl("get b", "new-kvd-0"), "new")
+
+
+class ReleaseTest(Case):
+    """Begins with the files and the programs of RELEASE, in the namespace of the manual."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        given = os.environ.get("KVD_RELEASES")
+        kubelet.images[OLD_IMAGE] = cls.enterClassContext(
+            programs_of(RELEASE, Path(given) if given else None))
+        sh(f"mkdir old; git -C {ROOT} archive {RELEASE} deploy | tar -xC old")
+
+    def setUp(self) -> None:
+        self.kubectl = "kubectl -n kvd"
+        self.addCleanup(sh, "kubectl delete namespace kvd")
+
+    def move_from_kustomize(self, folder: str, client: str, tls: str) -> None:
+        """`client` is a kvctl that was set up before the move, and writes throughout it."""
+        heading = "Move from Kustomize"
+        client += " -t 60s -e " + ",".join(f"kvd-{i}.kvd-nodes.kvd.svc:7400" for i in range(3))
+        sh(f"""kubectl apply -k old/deploy/{folder}
+            {self.kubectl} rollout status statefulset/kvd --timeout=2m
+            {client} put before 1
+            {self.kubectl} create job old-backup --from=cronjob/kvd-backup
+            {self.kubectl} wait job/old-backup --for=condition=Complete --timeout=2m""")
+        identities = f"{self.kubectl} get pvc,service,issuer,certificate -o jsonpath={{..uid}}"
+        kept = sh(identities)
+        (values,) = procedures(*PAGES, language="yaml")[heading]
+        (plane.home / "kvd.yaml").write_text(values.replace("certManager", tls))
+        written = ["before"]
+
+        def write(stop: threading.Event) -> None:
+            while not stop.wait(0.5):
+                written.append(f"during/{len(written)}")
+                sh(f"{client} put {written[-1]} 1")
+
+        with meanwhile(write):
+            self.assertIn("3/3 nodes up", sh(*procedures(*PAGES)[heading]))
+        self.assertCountEqual(self.kvctl("keys").split(), written)
+        self.assertNotIn("0.13.0", self.kvctl("nodes"))
+        self.assertEqual(sh(identities), kept)
+        self.assertIn("kept 2 backups", self.job("kvd-backup"))
+        sh("helm -n kvd upgrade kvd deploy/helm -f kvd.yaml --set nodes=4,backup.frequent=true")
+
+    def test_the_chart_takes_over_the_plaintext_cluster_of_kustomize(self) -> None:
+        self.move_from_kustomize("kubernetes", "kvctl --insecure", tls="plaintext")
+
+    def test_the_chart_takes_over_the_tls_cluster_of_kustomize(self) -> None:
+        self.move_from_kustomize("kubernetes-tls", f"{self.kubectl} exec kvctl -- kvctl",
+                                 tls="certManager")
 
 
 class KustomizeTest(Case):

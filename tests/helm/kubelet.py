@@ -1,7 +1,7 @@
 """Plays the kubelet, the scheduler, DNS, storage and, by cert_manager.py, cert-manager.
 
 A pod is a local process. Its mount paths are rewritten to lie in its folder, and 0.0.0.0 to a
-loopback address of its own. Pods of another image than IMAGE stay pending.
+loopback address of its own. An image is a folder with kvd and kvctl.
 """
 
 import base64
@@ -22,7 +22,7 @@ from control_plane import TOOLS
 
 IMAGE = "registry.example.net/kvd:1"
 CONTROLLERS = ("statefulset,job,garbagecollector,disruption,serviceaccount,pvc-protection,"
-               "ephemeral-volume")
+               "ephemeral-volume,namespace")
 # `kubectl -n NAMESPACE exec POD -- COMMAND` goes to a script that the kubelet has written.
 KUBECTL = f"""#!/bin/sh
 [ "$3" = exec ] || exec {TOOLS}/kubectl "$@"
@@ -33,10 +33,11 @@ exec sh "$pod/exec" "$@"
 
 
 class Pod:
-    def __init__(self, plane, pod, address):
+    def __init__(self, plane, pod, address, images):
         self.plane, self.address, self.process = plane, address, None
         self.metadata, self.spec = pod["metadata"], pod["spec"]
         (self.container,) = self.spec["containers"]
+        self.programs = images[self.container["image"]]
         self.space = f"/api/v1/namespaces/{self.metadata['namespace']}"
         self.folder = plane.home / "pods" / self.metadata["namespace"] / self.metadata["name"]
         self.mounts = self.container.get("volumeMounts", [])
@@ -78,7 +79,8 @@ class Pod:
                 self.mount(volume, at)
         fields = {f"metadata.labels['{k}']": v for k, v in self.metadata["labels"].items()}
         fields["metadata.name"] = self.metadata["name"]
-        env = {"PATH": self.plane.env["PATH"], "HOME": "/proc",  # Read-only, as in the image.
+        env = {"PATH": f"{self.programs}:{self.plane.env['PATH']}",
+               "HOME": "/proc",  # Read-only, as in the image.
                "KVD_CONFIG": self.local("/etc/kvd/cluster.yaml"),
                "SSL_CERT_FILE": f"{self.plane.home}/cert.pem"}
         for each in self.container.get("envFrom", []):
@@ -99,6 +101,8 @@ class Pod:
                                             stderr=log, stdin=subprocess.DEVNULL, process_group=0)
 
     def passes(self, probe):
+        if probe not in self.container:
+            return True
         connection = http.client.HTTPConnection(self.address, 7480, timeout=2)
         try:
             connection.request("GET", self.container[probe]["httpGet"]["path"])
@@ -133,6 +137,7 @@ class Kubelet:
         self.plane, self.pods, self.addresses = plane, {}, {}
         self.down = set()  # The names of pods whose machine is off.
         self.has_zones = True
+        self.images = {IMAGE: plane.home / "bin"}  # Pods of other images stay pending.
         (plane.home / "bin/kubectl").unlink()
         (plane.home / "bin/kubectl").write_text(KUBECTL)
         plane.sh("chmod +x bin/kubectl; touch hosts; mount --bind hosts /etc/hosts")
@@ -167,7 +172,7 @@ class Kubelet:
                 pods = self.plane.api("/api/v1/pods")["items"]
                 self.publish(pods)
                 for each in pods:
-                    if each["spec"]["containers"][0]["image"] == IMAGE:
+                    if each["spec"]["containers"][0]["image"] in self.images:
                         self.sync(each)
                 time.sleep(0.4)
         except Exception:
@@ -194,9 +199,11 @@ class Kubelet:
         name, uid = metadata["name"], metadata["uid"]
         url = f"/api/v1/namespaces/{metadata['namespace']}/pods/{name}"
         if uid not in self.pods:
+            labels = metadata.setdefault("labels", {})
             if self.has_zones:
-                metadata["labels"]["topology.kubernetes.io/zone"] = f"zone-{name[-1]}"
-            self.pods[uid] = Pod(self.plane, found, self.address_of(metadata, found["spec"]))
+                labels["topology.kubernetes.io/zone"] = f"zone-{name[-1]}"
+            self.pods[uid] = Pod(self.plane, found, self.address_of(metadata, found["spec"]),
+                                 self.images)
             api(f"{url}/binding", "POST",
                 {"metadata": {"name": name}, "target": {"name": "machine"}})
             return
