@@ -136,7 +136,7 @@ class MovingTest(RedisCase):
         self.call(*self.redis, "mset", *(word for pair in many.items() for word in pair))
 
         self.follow("From Redis through a file")
-        self.call(self.folder / "to-redis", "--compare", self.redis[2], self.kvd[2])
+        self.call("kvd-redis-copy", "--compare", self.redis[2], self.kvd[2])
         self.follow("From etcd", "import.md")
 
         lines = self.call("kvctl", "scan", "-o", "base64").splitlines()
@@ -212,10 +212,9 @@ class MovingTest(RedisCase):
 
     def test_what_is_left_out_of_redis_is_no_success(self):
         self.call(*self.redis, "xgroup", "create", "queue", "workers", "$", "mkstream")
-        for option in ("--without-groups", "--max-value-bytes=80"):
-            left_out = self.from_redis(option)
-            self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
-            self.assertRegex(left_out.stderr, '^left out the consumer groups of the stream "queue"')
+        left_out = self.from_redis("--max-value-bytes=80")
+        self.assertEqual((left_out.returncode, len(left_out.stdout.splitlines())), (3, 1))
+        self.assertRegex(left_out.stderr, '^left out the consumer groups of the stream "queue"')
 
         self.lua("redis.call('del', 'queue') redis.call('set', 'kvd-025eb52877d4:1:k', 1)"
                  "redis.call('sadd', 'set', 1, 2, 3, 4)"
@@ -364,8 +363,7 @@ class WayBackTest(RedisCase):
         os.environ.update(NEW_REDIS_URL=self.target[2])
 
     def to_redis(self, code, *arguments):
-        ended = subprocess.run((ROOT / "deploy/to-redis", *arguments), capture_output=True,
-                               text=True)
+        ended = subprocess.run(("kvd-redis-copy", *arguments), capture_output=True, text=True)
         self.assertEqual(ended.returncode, code, ended)
         self.assertNotIn("Traceback", ended.stderr)
         return ended.stdout + ended.stderr

@@ -164,9 +164,9 @@ class Case(unittest.TestCase):
         self.addCleanup(server.kill)
         return self.enterContext(Store(port))
 
-    def copy(self, code, source, target, *options, program="kvd-redis-copy"):
-        ended = subprocess.run([program, *options, source.url, target.url], capture_output=True,
-                               text=True, timeout=PATIENCE)
+    def copy(self, code, source, target, *options):
+        ended = subprocess.run(["kvd-redis-copy", *options, source.url, target.url],
+                               capture_output=True, text=True, timeout=PATIENCE)
         self.assertEqual(ended.returncode, code, ended)
         self.assertNotIn("Traceback", ended.stderr)
         return ended.stdout + ended.stderr
@@ -504,8 +504,7 @@ class FaultTest(Case):
         demote = f"replicaof 127.0.0.1 {nobody.number}"
         proxy = Proxy(source, b"SCAN", 1, lambda _: source.must(demote).clear())
         self.assertIn("changed its role", self.copy(1, proxy, self.kvd))
-        for program in ("kvd-redis-copy", ROOT / "deploy/to-redis"):
-            self.assertIn("not in sync", self.copy(1, source, self.kvd, program=program))
+        self.assertIn("not in sync", self.copy(1, source, self.kvd))
 
     def test_exchanged_addresses_after_a_copy_give_no_advice_to_flush_the_original(self):
         original = self.serve()
