@@ -20,6 +20,8 @@ jobs:
         with: { go-version: "1.26", cache: false }
       - uses: actions/setup-node@v4
         with: { node-version: 20 }
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
       - run: bash .ci/run
         env:
           KVD_CI_BASE: >-

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What deploy/ hands to systemd, containers and Kubernetes, judged without any of them running:
+"""What deploy/ hands to systemd and containers, judged without either of them running:
 
   tests/deploy/deploy_test.py KVD
 """
@@ -136,7 +136,7 @@ class ClusterFilesTest(DeployTest):
     def test_kvd_takes_each_of_them_without_a_warning(self):
         files = sorted(f for f in DEPLOY.rglob("cluster.yaml") if f.parent != TEMPLATES)
         self.assertEqual([str(f.parent.relative_to(DEPLOY)) for f in files],
-                         ["container", "container/tls", "kubernetes", "kubernetes-tls", "systemd"])
+                         ["container", "container/tls", "systemd"])
         for file in files:
             said = self.succeeds(KVD, "--config", file, "--check-config")
             self.assertRegex(said, r"^\S+: ok, .*\n$")
@@ -154,8 +154,8 @@ def nodes_of(folder: str) -> dict[str, str]:
     return {node["name"]: node["address"] for node in file["nodes"]}
 
 
-class SecuredTest(DeployTest):
-    """A variant with TLS, whose certificates are in self.root instead of /etc/kvd-tls."""
+class ContainerTest(DeployTest):
+    """The certificates of the variant with TLS are in self.root instead of /etc/kvd-tls."""
 
     def make(self, *commands: str) -> None:
         """After those of SECURITY.md that make an authority, and issue()."""
@@ -172,8 +172,6 @@ class SecuredTest(DeployTest):
                                  self.root / node, "--check-config")
             self.assertRegex(said, r"^\S+: ok, .*\n$")  # Nor does a client refuse its certificate.
 
-
-class ContainerTest(SecuredTest):
     def test_every_node_of_the_file_is_a_service_that_is_found_by_its_name(self):
         services = yaml.safe_load((DEPLOY / "container/compose.yaml").read_text())["services"]
         self.assertEqual({name: f"{name}:7400" for name in services}, nodes_of("container"))
@@ -192,128 +190,6 @@ class ContainerTest(SecuredTest):
             self.assertEqual(service["volumes"], ["./tls:/etc/kvd-tls:ro"])
             for name, path in service["environment"].items():
                 self.assertTrue((self.root / Path(path).relative_to("/etc/kvd-tls")).exists(), name)
-
-
-def objects_of(folder: str) -> dict[tuple[str, str], dict]:
-    """What the folder itself adds to the cluster, by kind and name."""
-    here = DEPLOY / folder
-    names = yaml.safe_load((here / "kustomization.yaml").read_text())["resources"]
-    found = [each for name in names if name.endswith(".yaml")
-             for each in yaml.safe_load_all((here / name).read_text())]
-    return {(each["kind"], each["metadata"]["name"]): each for each in found}
-
-
-class KubernetesTest(DeployTest):
-    def setUp(self):
-        super().setUp()
-        file = DEPLOY / "kubernetes/kustomization.yaml"
-        self.kustomization = yaml.safe_load(file.read_text())
-        self.objects = objects_of("kubernetes")
-        self.set = self.objects["StatefulSet", "kvd"]["spec"]
-
-    def test_the_files_were_rendered_from_this_chart(self):
-        self.succeeds(sys.executable, DEPLOY / "helm/render", "--check")
-
-    def test_a_backup_may_take_long_and_a_restore_never_begins_by_itself(self):
-        backup = self.objects["CronJob", "kvd-backup"]["spec"]["jobTemplate"]["spec"]
-        self.assertNotIn("activeDeadlineSeconds", backup)
-        self.assertTrue(self.objects["CronJob", "kvd-restore"]["spec"]["suspend"])
-
-    def test_every_pod_finds_itself_and_the_others_in_the_file(self):
-        service, space = self.set["serviceName"], self.kustomization["namespace"]
-        pods = [f"kvd-{i}" for i in range(self.set["replicas"])]
-        self.assertEqual({pod: f"{pod}.{service}.{space}.svc:7400" for pod in pods},
-                         nodes_of("kubernetes"))
-        self.assertTrue(self.objects["Service", service]["spec"]["publishNotReadyAddresses"])
-
-    def test_a_pod_that_left_is_not_started_again_and_again(self):
-        (container,) = self.set["template"]["spec"]["containers"]
-        self.assertIn("--stay", container["args"])
-        self.succeeds(KVD, "--config", DEPLOY / "kubernetes/cluster.yaml", "--check-config",
-                      *container["args"])
-
-    def test_a_backup_has_its_volume_and_is_not_taken_for_a_node(self) -> None:
-        pod = self.objects["CronJob", "kvd-backup"]["spec"]["jobTemplate"]["spec"]["template"]
-        (claim,) = (volume["persistentVolumeClaim"]["claimName"]
-                    for volume in pod["spec"]["volumes"] if "persistentVolumeClaim" in volume)
-        self.assertIn(("PersistentVolumeClaim", claim), self.objects)
-        selector = self.objects["Service", "kvd"]["spec"]["selector"]
-        self.assertFalse(selector.items() <= pod["metadata"]["labels"].items())
-
-    def test_clients_are_not_sent_to_a_lost_pod(self) -> None:
-        self.assertNotIn("publishNotReadyAddresses", self.objects["Service", "kvd"]["spec"])
-
-    def test_a_node_that_has_left_is_out_of_the_service_before_it_closes_its_port(self) -> None:
-        probe = self.set["template"]["spec"]["containers"][0]["readinessProbe"]
-        drain_delay = 5
-        self.assertLess(probe["periodSeconds"] * probe.get("failureThreshold", 3), drain_delay)
-
-    def test_probes_ask_a_port_that_the_container_has(self):
-        (container,) = self.set["template"]["spec"]["containers"]
-        ports = {port["name"]: port["containerPort"] for port in container["ports"]}
-        paths = {"startupProbe": "/readyz?startup", "livenessProbe": "/livez",
-                 "readinessProbe": "/servez"}
-        for probe, path in paths.items():
-            self.assertEqual(container[probe]["httpGet"], {"path": path, "port": "http"})
-        self.assertEqual(ports, {"clients": 7400, "peers": 7401, "http": 7480})
-
-
-class SecuredKubernetesTest(SecuredTest):
-    """cert-manager is played by openssl."""
-
-    def setUp(self):
-        super().setUp()
-        self.objects = objects_of("kubernetes-tls")
-        patch = (DEPLOY / "kubernetes-tls/statefulset.yaml").read_text()
-        self.nodes = yaml.safe_load(patch)["spec"]["template"]["spec"]
-        self.client = self.objects["Pod", "kvctl"]["spec"]
-
-    def certificate_of(self, pod: dict) -> dict:
-        """Of the secret that the pod has at /etc/kvd-tls, whose key others may not read."""
-        ((volume, *_), (container,)) = pod["volumes"], pod["containers"]
-        self.assertEqual(container["volumeMounts"][:1],
-                         [{"name": volume["name"], "mountPath": "/etc/kvd-tls", "readOnly": True}])
-        self.assertEqual(volume["secret"]["defaultMode"], 0o440)
-        (found,) = (each["spec"] for (kind, _), each in self.objects.items() if
-                    kind == "Certificate" and
-                    each["spec"]["secretName"] == volume["secret"]["secretName"])
-        return found
-
-    def test_a_node_starts_with_the_certificate_that_it_is_given(self):
-        self.assertEqual(nodes_of("kubernetes-tls"), nodes_of("kubernetes"))
-        certificate = self.certificate_of(self.nodes)
-        names = [f"URI:{uri}" for uri in certificate["uris"]]
-        names += [f"DNS:{name}" for name in certificate["dnsNames"]]
-        self.make("openssl req -x509 -CA ca.pem -CAkey ca.key -newkey ec -subj / -nodes "
-                  "-pkeyopt ec_paramgen_curve:P-256 -addext basicConstraints=critical,CA:FALSE "
-                  "-addext keyUsage=digitalSignature "
-                  "-addext extendedKeyUsage=serverAuth,clientAuth "
-                  f"-addext 'subjectAltName={','.join(names)}' -keyout tls.key -out tls.crt",
-                  "mv ca.pem ca.crt")
-        self.assertEqual(certificate["usages"], ["digital signature", "server auth", "client auth"])
-        self.assert_starts_every_node("kubernetes-tls")
-
-    def test_a_backup_is_made_by_an_admin_so_that_it_has_the_access_policy(self) -> None:
-        file = yaml.safe_load((DEPLOY / "kubernetes-tls/cluster.yaml").read_text())
-        patch = yaml.safe_load((DEPLOY / "kubernetes-tls/backup.yaml").read_text())
-        pod = patch["spec"]["jobTemplate"]["spec"]["template"]["spec"]
-        (uri,) = self.certificate_of(pod)["uris"]
-        self.assertTrue(uri.startswith(f"kvd://{file['cluster']['name']}/admin/"))
-        variables = {each["name"]: each["value"] for each in pod["containers"][0]["env"]}
-        self.assertEqual(variables, {"KVCTL_CERT": file["tls"]["cert_file"],
-                                     "KVCTL_KEY": file["tls"]["key_file"]})
-
-    def test_a_client_is_somebody_of_the_cluster_and_dials_a_name_that_nodes_can_prove(self):
-        file = yaml.safe_load((DEPLOY / "kubernetes-tls/cluster.yaml").read_text())
-        (uri,) = self.certificate_of(self.client)["uris"]
-        self.assertTrue(uri.startswith(f"kvd://{file['cluster']['name']}/admin/"))
-        variables = {each["name"]: each["value"] for each in self.client["containers"][0]["env"]}
-        host, port = variables.pop("KVCTL_ENDPOINTS").split(":")
-        self.assertIn(host, self.certificate_of(self.nodes)["dnsNames"])
-        self.assertEqual(port, "7400")
-        self.assertEqual(variables, {"KVCTL_CACERT": file["tls"]["ca_file"],
-                                     "KVCTL_CERT": file["tls"]["cert_file"],
-                                     "KVCTL_KEY": file["tls"]["key_file"]})
 
 
 if __name__ == "__main__":

@@ -5,7 +5,6 @@
 """
 
 import re
-import shlex
 import sys
 import tempfile
 import unittest
@@ -16,16 +15,6 @@ from harness.manual import procedures
 from rack import DEPLOY, Rack
 
 KVCTL, KVD = Path(sys.argv.pop()).resolve(), Path(sys.argv.pop()).resolve()
-
-
-def backup_cron_job(*patches: str) -> str:
-    """The settings and commands of the CronJob, as a script."""
-    container: dict = {}
-    for file in ("backup.yaml", *patches):
-        *_, job = yaml.safe_load_all((DEPLOY / "kubernetes" / file).read_text())
-        container.update(*job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"])
-    variables = [f"{each['name']}={each['value']}" for each in container["env"]]
-    return shlex.join(["env", *variables, *container["command"], *container["args"]])
 
 
 class OperationsTest(unittest.TestCase):
@@ -78,13 +67,6 @@ class OperationsTest(unittest.TestCase):
         self.assertIn("fell from 1 to 0", said)
         self.assertNotIn("kept", said)
         self.assertIn("kvd_backup_keys 0", self.metrics.read_text())
-        self.assertIn("kept 1 backup", self.type(backup_cron_job("backup-frequent.yaml")))
-
-    def test_the_cron_job_keeps_the_backups_of_a_week(self):
-        self.found("n1")
-        for _ in range(8):
-            self.type(backup_cron_job())
-        self.assertEqual(self.type("kvctl backup list /backup/kvd -o json").count("\n"), 7)
 
     def test_a_cluster_is_recovered_from_copies_of_its_directories(self):
         page = procedures("deploy/manual/reference/damage.md")

@@ -1,4 +1,4 @@
-"""The chart, its pages and the files for kustomize. Run by tests/helm/check."""
+"""The chart and its pages. Run by tests/helm/check."""
 
 import http.server
 import json
@@ -22,7 +22,6 @@ from kubelet import CONTROLLERS, IMAGE, Kubelet
 from programs import programs_of
 
 PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
-BEFORE_THE_CHART, FIRST_CHART = "d5626d4", "821e2f4"
 RELEASE = "42f0fbb"  # 0.13.0, the last release with files for Kustomize.
 OLD_IMAGE = "kvd:latest"  # As those files name it.
 SMALL = "partitions: 16\nallowFewerReplicas: true\nsettings: { timeouts: { drain_delay: 0s } }\n"
@@ -106,6 +105,47 @@ class Case(unittest.TestCase):
         self.assertEqual("type: Fail" not in sh(f"{self.kubectl} get job once -o yaml"), succeeds,
                          log)
         return log
+
+
+class ManifestsTest(Case):
+    """CI runs these, so together they take only about a minute."""
+
+    def test_the_api_server_accepts_every_object(self) -> None:
+        for values in ("tls.plaintext=true",
+                       "tls.certManager=true,zones=true,redis.enabled=true,redis.sentinelName=m,"
+                       "monitoring.enabled=true,backup.frequent=true,"
+                       "backup.restic.repository=s3:a,backup.restic.secret=a"):
+            sh(f"{self.helm} template kvd deploy/helm --set image={IMAGE},{values} | "
+               f"{self.kubectl} create --dry-run=server --validate=strict --warnings-as-errors -f -")
+
+    def test_services_and_probes_send_clients_only_to_nodes_that_serve(self) -> None:
+        text = sh(f"helm template kvd deploy/helm --set image=kvd,{self.values}")
+        specs = {(each["kind"], each["metadata"]["name"]): each.get("spec")
+                 for each in yaml.safe_load_all(text)}
+        self.assertTrue(specs["Service", "kvd-nodes"]["publishNotReadyAddresses"])
+        self.assertNotIn("publishNotReadyAddresses", specs["Service", "kvd"])
+        backup = specs["CronJob", "kvd-backup"]["jobTemplate"]["spec"]["template"]
+        self.assertFalse(specs["Service", "kvd"]["selector"].items()
+                         <= backup["metadata"]["labels"].items())
+        self.assertTrue(specs["CronJob", "kvd-restore"]["suspend"])
+
+        (node,) = specs["StatefulSet", "kvd"]["template"]["spec"]["containers"]
+        self.assertIn("--stay", node["args"])  # Otherwise a node that has left would restart.
+        self.assertEqual({port["name"]: port["containerPort"] for port in node["ports"]},
+                         {"clients": 7400, "peers": 7401, "http": 7480})
+        for probe, path in {"startupProbe": "/readyz?startup", "livenessProbe": "/livez",
+                            "readinessProbe": "/servez"}.items():
+            self.assertEqual(node[probe]["httpGet"], {"path": path, "port": "http"})
+        probe, drain_delay = node["readinessProbe"], 5
+        self.assertLess(probe["periodSeconds"] * probe.get("failureThreshold", 3), drain_delay)
+
+    def test_three_nodes_start_with_tls_and_their_job_backs_them_up(self) -> None:
+        self.values = "tls.certManager=true"
+        sh(self.upgrade("backup.frequent=true"))
+        self.assertIn("3/3 nodes up", self.kvctl("status"))
+        self.kvctl("put a 1")
+        self.assertIn("kept 1 backup", self.job("kvd-backup"))
+        self.assertNotIn("kept", self.job("kvd-backup"))  # It prunes only once an hour.
 
 
 class ValuesTest(Case):
@@ -354,6 +394,11 @@ class FeaturesTest(Case):
 
 
 class BackupTest(Case):
+    def test_the_nightly_job_keeps_the_backups_of_a_week(self) -> None:
+        sh(self.upgrade("nodes=1,replicas=1"))
+        logs = [self.job("kvd-backup") for _ in range(8)]
+        self.assertIn("kept 7 backups", logs[-1])
+
     def test_the_jobs_save_and_restore_the_access_policy(self) -> None:
         self.values = "nodes=1,replicas=1,tls.certManager=true"
         sh(self.upgrade())
@@ -478,35 +523,6 @@ class ReleaseTest(Case):
     def test_the_chart_takes_over_the_tls_cluster_of_kustomize(self) -> None:
         self.move_from_kustomize("kubernetes-tls", f"{self.kubectl} exec kvctl -- kvctl",
                                  tls="certManager")
-
-
-class KustomizeTest(Case):
-    def test_the_files_are_what_the_chart_renders(self):
-        sh(f"deploy/helm/render; cmp {{.,{ROOT}}}/deploy/helm/rendered.sha256")
-
-    def test_the_files_apply_over_those_from_before_the_chart(self):
-        sh(f"""mkdir old new; cp -r deploy new
-            git -C {ROOT} archive {BEFORE_THE_CHART} deploy | tar -xC old
-            sed -i 's/^# patches/patches/' new/deploy/kubernetes/kustomization.yaml""")
-        for folder in ("kubernetes", "kubernetes-tls"):
-            nodes = []
-            for tree in ("old", ".", "new"):
-                sh(f"kubectl apply -k {tree}/deploy/{folder}")
-                spec = sh("kubectl -n kvd get statefulset kvd -o jsonpath={.spec}")
-                nodes.append(json.loads(re.sub(r'"kvd-\w{10}"', '"the ConfigMap"', spec)))
-            for spec in nodes[:2]:  # What has changed on purpose.
-                (node,) = spec["template"]["spec"]["containers"]
-                del node["startupProbe"]["httpGet"]["path"], node["readinessProbe"]["periodSeconds"]
-                node["env"] = [each for each in node["env"] if each["name"] != "HOME"]
-            self.assertEqual(nodes[0], nodes[1])
-            old, new = (yaml.safe_load(sh(f"cat {tree}/deploy/{folder}/cluster.yaml"))
-                        for tree in ("old", "."))
-            old["defaults"]["shards"] = 0  # The default.
-            self.assertEqual(old, new)
-            job = sh("kubectl -n kvd get cronjob kvd-backup -o yaml")
-            self.assertIn("--frequent", job)
-            self.assertNotIn("emptyDir", job)
-            self.assertEqual("secretName: kvd-admin" in job, folder == "kubernetes-tls")
 
 
 if __name__ == "__main__":
