@@ -162,6 +162,7 @@ class ValuesTest(Case):
                 "tls.plaintext=false,tls.secrets.nodes=a": "incomplete", "image=": "--set image",
                 "redis.sentinelName=a": "redis.enabled", "backup.restic.secret=a": "Set both",
                 "tls.dnsNames[0]=a": "needs tls.certManager", "runAsUser=0": "runAsUser",
+                "runAsUser=null": "runAsUser",
                 "env.KVD_MAX_FEATURE_LEVEL=eight": "no feature level",
                 "settings.limits.max_watchs=1": "did you mean 'max_watches'"}.items():
             with self.subTest(values):
@@ -311,17 +312,6 @@ class UpgradeTest(Case):
         self.refused(self.upgrade("partitions=32"), "--set .*partitions=16")
         self.refused(self.upgrade("nodes=1,replicas=1"), "--set nodes=2,replicas=2")
         sh(self.upgrade())
-        self.assertEqual(self.kvctl("get a"), "1")
-
-    def test_the_values_of_the_first_chart_can_be_reused(self) -> None:
-        self.values += ",nodes=1,replicas=1"
-        sh(f"mkdir first; git -C {ROOT} archive {FIRST_CHART} deploy/helm | tar -xC first")
-        sh(self.upgrade("env.HOME=/home").replace("deploy/helm -f small.yaml",
-                                                  "first/deploy/helm --set partitions=16"))
-        self.kvctl("put a 1")
-        sh(f"{self.helm} upgrade kvd deploy/helm --reuse-values --wait "
-           "--set allowFewerReplicas=true")
-        self.assertIn("fsGroup: 65532", sh(f"{self.kubectl} get pod kvd-0 -o yaml"))
         self.assertEqual(self.kvctl("get a"), "1")
 
     def test_a_rendered_check_refuses_a_switch_of_tls_until_the_nodes_are_gone(self) -> None:

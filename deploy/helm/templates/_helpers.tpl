@@ -18,7 +18,7 @@ automountServiceAccountToken: false
 securityContext:
   runAsNonRoot: true
   {{- if ne (toString .Values.runAsUser) "auto" }}
-  {{- $user := .Values.runAsUser | default 65532 | int64 }}
+  {{- $user := .Values.runAsUser | int64 }}
   runAsUser: {{ $user }}
   runAsGroup: {{ $user }}
   fsGroup: {{ $user }}
