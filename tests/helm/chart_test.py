@@ -246,7 +246,7 @@ class GuideTest(Case):
     def test_every_command_of_the_pages(self):
         self.addCleanup(sh, "kubectl delete namespace kvd --ignore-not-found")
         blocks = procedures(*PAGES)
-        del blocks["Move from Kustomize"]  # See ReleaseTest.
+        del blocks["Move from Kustomize"], blocks["Upgrade with all nodes stopped"]  # ReleaseTest.
         (values,) = procedures(*PAGES, language="yaml")["Install"]
         (plane.home / "kvd.yaml").write_text(values + SMALL)
         for heading, result in {"Install": "OK\n$", "Upgrade and scale": "REVISION: 3",
@@ -478,6 +478,34 @@ class ReleaseTest(Case):
     def setUp(self) -> None:
         self.kubectl = "kubectl -n kvd"
         self.addCleanup(sh, "kubectl delete namespace kvd")
+
+    def test_a_cluster_below_level_10_is_upgraded_only_with_all_nodes_stopped(self) -> None:
+        (plane.home / "kvd.yaml").write_text(
+            f"image: {IMAGE}\ntls: {{ certManager: true }}\n{SMALL}")
+        sh(f"helm -n kvd install kvd old/deploy/helm -f kvd.yaml --create-namespace --wait "
+           f"--set image={OLD_IMAGE},env.KVD_MAX_FEATURE_LEVEL=9")
+        self.kvctl("put a 1")
+        (commands,) = procedures(*PAGES)["Upgrade with all nodes stopped"]
+        _, cold_start = commands.splitlines()
+        rolling = "helm -n kvd upgrade kvd deploy/helm -f kvd.yaml --wait"
+        self.refused(rolling, "too old for a rolling upgrade")
+        self.refused(cold_start, "too old for a rolling upgrade")
+        kubelet.down.update(("kvd-0", "kvd-1", "kvd-2"))
+        self.addCleanup(kubelet.down.clear)
+        self.refused(cold_start, "pods exist that may run an older release")
+        kubelet.down.clear()
+
+        # Without the check, the rollout stops at its first pod, and a rollback repairs that.
+        sh(rolling.replace("--wait", "--no-hooks"))
+        eventually(lambda: "ALL_NODES_STOPPED" in plane.run(f"{self.kubectl} logs kvd-2").stdout)
+        self.kvctl("put b 2")
+        sh("helm -n kvd rollback kvd 1 --wait")
+        self.assertEqual(self.kvctl("nodes").count("0.13.0"), 3)
+
+        sh(commands)
+        sh(rolling)
+        self.assertNotIn("0.13.0", self.kvctl("nodes"))
+        self.assertEqual(self.kvctl("get a") + self.kvctl("get b"), "12")
 
     def move_from_kustomize(self, folder: str, client: str, tls: str) -> None:
         """`client` is a kvctl that was set up before the move, and writes throughout it."""
