@@ -19,19 +19,21 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# A variable that is null has the value of the shell that runs Compose. deploy/manual/upgrade.md says when
+# to set KVD_ALL_NODES_STOPPED.
 services:
   n1:
     <<: *node
-    environment: { KVD_NODE: n1 }
+    environment: { KVD_NODE: n1, KVD_ALL_NODES_STOPPED: null }
     ports: ["127.0.0.1:7400:7400"]
     volumes: ["n1:/var/lib/kvd", "./cluster.yaml:/etc/kvd/cluster.yaml:ro"]
   n2:
     <<: *node
-    environment: { KVD_NODE: n2 }
+    environment: { KVD_NODE: n2, KVD_ALL_NODES_STOPPED: null }
     volumes: ["n2:/var/lib/kvd", "./cluster.yaml:/etc/kvd/cluster.yaml:ro"]
   n3:
     <<: *node
-    environment: { KVD_NODE: n3 }
+    environment: { KVD_NODE: n3, KVD_ALL_NODES_STOPPED: null }
     volumes: ["n3:/var/lib/kvd", "./cluster.yaml:/etc/kvd/cluster.yaml:ro"]
 
 volumes:

@@ -176,7 +176,8 @@ class ContainerTest(DeployTest):
         services = yaml.safe_load((DEPLOY / "container/compose.yaml").read_text())["services"]
         self.assertEqual({name: f"{name}:7400" for name in services}, nodes_of("container"))
         for name, service in services.items():
-            self.assertEqual(service["environment"]["KVD_NODE"], name)
+            self.assertEqual(service["environment"],
+                             {"KVD_NODE": name, "KVD_ALL_NODES_STOPPED": None})
             self.assertIn("./cluster.yaml:/etc/kvd/cluster.yaml:ro", service["volumes"])
 
     def test_with_tls_the_commands_that_it_shows_make_what_it_needs(self):
