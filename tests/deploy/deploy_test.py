@@ -53,6 +53,10 @@ class ServiceTest(DeployTest):
     def test_a_node_that_cannot_start_yet_is_started_again_until_it_can(self):
         self.assertIn("StartLimitIntervalSec=0\n", self.unit.read_text())
 
+    def test_a_node_that_refuses_its_configuration_or_older_data_is_not_started_again(self) -> None:
+        (codes,) = self.values_of("RestartPreventExitStatus")
+        self.assertIn("78", codes.split())
+
     def test_a_node_sees_when_the_machine_started_and_which_ports_are_taken(self):
         self.assertNotIn("ProcSubset", self.unit.read_text())
 

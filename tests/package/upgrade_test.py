@@ -1,11 +1,12 @@
 #!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
-"""The package replaces that of every release without a question, and keeps the configuration:
+"""The package replaces an earlier one without a question, and keeps the configuration:
 
   tests/package/upgrade_test.py BUILD_FOLDER [TEST...]
 
 CPack makes this checkout's package, without the programs, so the folder need only be configured.
-A release's package is made from its package.tar.xz in tests/released. dpkg has its default settings
-and no input. It installs into a temporary root, which also confines the maintainer scripts.
+The last release's package is made from its package.tar.xz in tests/released. dpkg has its default
+settings and no input. It installs into a temporary root, which also confines the maintainer
+scripts.
 """
 
 import os
@@ -13,12 +14,11 @@ import re
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 import unittest
 from pathlib import Path
 
-from release import all_releases
+from release import all_releases, unpack
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 SAMPLES = {"etc/kvd/cluster.yaml": "cluster.yaml", "etc/default/kvd": "kvd.default",
@@ -76,26 +76,35 @@ def pack(tree: Path) -> Path:
     return tree.with_name(tree.name + ".deb")
 
 
-def pack_release(release: Path, folder: Path) -> Path:
-    """With its maintainer scripts and its configuration."""
-    sources, tree = folder / f"{release.name}-sources", folder / release.name
-    with tarfile.open(release / "package.tar.xz") as archive:
-        archive.extractall(sources)
-    for name in ("conffiles", "postinst", "prerm", "postrm"):
-        if (sources / "deploy/debian" / name).exists():
-            place(sources / "deploy/debian" / name, tree / "DEBIAN" / name)
-    has_conffiles = (tree / "DEBIAN/conffiles").exists()
-    for file, name in SAMPLES.items():
-        (tree / file).parent.mkdir(parents=True, exist_ok=True)
-        if (sources / "deploy/systemd" / name).exists():
-            place(sources / "deploy/systemd" / name,
-                  tree / (file if has_conffiles else f"usr/share/kvd/{name}"))
-    table = (CHECKOUT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
-    (version,) = re.findall(rf"\| (\S+) \| {release.name} \|", table)
+def pack_version(tree: Path, version: str) -> Path:
     architecture = run("dpkg", "--print-architecture")
     (tree / "DEBIAN/control").write_text(f"Package: kvd\nVersion: {version}\nMaintainer: nobody\n"
                                          f"Description: kvd\nArchitecture: {architecture}")
     return pack(tree)
+
+
+def pack_release(release: Path, folder: Path) -> Path:
+    """With its maintainer scripts and its configuration."""
+    sources = unpack(release / "package.tar.xz", folder / "sources") / "deploy"
+    tree = folder / release.name
+    for name in ("postinst", "prerm", "postrm"):
+        place(sources / "debian" / name, tree / "DEBIAN" / name)
+    for file, name in SAMPLES.items():
+        (tree / file).parent.mkdir(parents=True, exist_ok=True)
+        place(sources / "systemd" / name, tree / "usr/share/kvd" / name)
+    table = (CHECKOUT / "deploy/manual/reference/releases.md").read_text(encoding="utf-8")
+    (version,) = re.findall(rf"\| (\S+) \| {release.name} \|", table)
+    return pack_version(tree, version)
+
+
+def pack_with_conffiles(tree: Path) -> Path:
+    """As all packages before 0.13.0, it owns its files in /etc. 0.5.0 lacked kvd-replicate."""
+    files = [file for file in SAMPLES if not file.endswith("kvd-replicate")]
+    for file in files:
+        place(CHECKOUT / "deploy/systemd" / SAMPLES[file], tree / file)
+    (tree / "DEBIAN").mkdir()
+    (tree / "DEBIAN/conffiles").write_text("".join(f"/{file}\n" for file in files))
+    return pack_version(tree, "0.5.0")
 
 
 class Host:
@@ -124,14 +133,17 @@ class Host:
 class UpgradeTest(unittest.TestCase):
     build: Path
     folder: Path
+    package: Path
+    last: Path
+    old: Path
 
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="kvd-package-")))
         make_empty_host(cls.folder / "empty")
         cls.package = pack_checkout(cls.build, cls.folder / "checkout")
-        cls.releases = {each.name: pack_release(each, cls.folder) for each in all_releases()}
-        cls.last = cls.releases[all_releases()[-1].name]
+        cls.last = pack_release(all_releases()[-1], cls.folder)
+        cls.old = pack_with_conffiles(cls.folder / "old")
 
     def host_with(self, *packages: Path) -> Host:
         host = Host(self.folder / "empty")
@@ -139,9 +151,9 @@ class UpgradeTest(unittest.TestCase):
             host.dpkg("--install", package)
         return host
 
-    def test_edits_outlast_the_upgrade_from_every_release_and_the_way_back(self):
-        for name, release in self.releases.items():
-            with self.subTest(name):
+    def test_edits_outlast_the_upgrade_and_the_way_back(self):
+        for release in (self.old, self.last):
+            with self.subTest(release.name):
                 host = self.host_with(release)
                 edited = host.edit()
                 self.assertNotIn("warning", host.dpkg("--install", self.package))
@@ -159,38 +171,39 @@ class UpgradeTest(unittest.TestCase):
         for file in (*tree.glob("etc/*/*"), *tree.glob("usr/share/kvd/*")):
             file.write_text(file.read_text() + "# a new comment\n")
         later = pack(tree)
-        for earlier in ((), (self.last,)):
+        for earlier in ((), (self.old,), (self.last,)):
             host = self.host_with(*earlier, self.package)
             edited = host.edit()
             host.dpkg("--install", later)
             self.assertEqual(host.configuration(), edited)
 
-    def test_an_upgrade_that_stopped_at_the_question_is_completed(self):
-        host = self.host_with(self.releases["d5626d4"])
-        edited = host.edit()
-        with self.assertRaisesRegex(AssertionError, "conffile prompt"):
-            host.dpkg("--install", self.releases["821e2f4"])
-        host.dpkg("--install", self.package)
-        self.assertEqual(host.configuration(), host.configuration() | edited)
-        host.dpkg("--purge", "kvd")
-        self.assertEqual(host.configuration(), {})
+    def test_an_upgrade_restarts_no_node_and_says_how_to_go_on(self) -> None:
+        for earlier, advice in {self.last: "one at a time", self.old: "ALL_NODES_STOPPED"}.items():
+            host = self.host_with(earlier)
+            (host.root / "run/systemd/system").mkdir(parents=True)
+            systemctl = host.root / "usr/bin/systemctl"
+            systemctl.write_text('#!/bin/sh\necho "$*" >>/calls\necho kvd@n1.service\n')
+            systemctl.chmod(0o755)
+            self.assertIn(advice, host.dpkg("--install", self.package))
+            self.assertNotRegex((host.root / "calls").read_text(), "start|stop")
 
     def test_an_upgrade_keeps_deletions_modes_links_and_unedited_files(self):
-        for earlier in (self.releases["d5626d4"], self.last, self.package):
+        for earlier in (self.old, self.last, self.package):
             host = self.host_with(earlier)
             (host.root / "etc/default/kvd-backup").unlink()
-            (host.root / "etc/default/kvd-replicate").chmod(0o600)
+            (host.root / "etc/kvd/cluster.yaml").chmod(0o600)
             link = host.root / "etc/default/kvd"
             link.rename(host.root / "etc/elsewhere")
             link.symlink_to("../elsewhere")
-            before = host.configuration()
+            replicate = "etc/default/kvd-replicate"  # The old package gains it.
+            before = {replicate: FRESH[replicate]} | host.configuration()
             host.dpkg("--install", self.package)
             self.assertEqual(host.configuration(), before)
-            self.assertEqual((host.root / "etc/default/kvd-replicate").stat().st_mode, 0o100600)
+            self.assertEqual((host.root / "etc/kvd/cluster.yaml").stat().st_mode, 0o100600)
             self.assertTrue(link.is_symlink())
 
     def test_only_a_purge_removes_the_configuration(self):
-        for first in (self.releases["821e2f4"], self.package):
+        for first in (self.last, self.package):
             host = self.host_with(first)
             edited = host.edit()
             for words in (("--remove", "kvd"), ("--install", self.package)) * 2:
@@ -210,13 +223,11 @@ class UpgradeTest(unittest.TestCase):
         host.dpkg("--install", self.package)
         self.assertEqual(host.configuration(), FRESH | {"etc/kvd/cluster.yaml": "ours"})
 
-    def test_a_host_that_never_had_the_last_release_goes_back_by_the_manual(self):
-        page = (CHECKOUT / "deploy/manual/upgrade.md").read_text(encoding="utf-8")
-        (options,) = re.findall(r"--allow-downgrades (.*)", page)
+    def test_a_host_that_never_had_the_last_release_goes_back_without_a_question(self):
         host = self.host_with(self.package)
         edited = host.edit()
-        host.dpkg(*re.findall(r"Dpkg::Options::=(\S+)", options), "--install", self.last)
-        self.assertEqual(host.configuration(), host.configuration() | edited)
+        host.dpkg("--install", self.last)
+        self.assertEqual(host.configuration(), edited)
 
 
 if __name__ == "__main__":
