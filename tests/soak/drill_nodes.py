@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import subprocess
 from pathlib import Path
 from typing import Callable, Iterator
 
@@ -20,10 +19,7 @@ def write_buffer(size: int) -> int:
 
 
 def _settings(size: int, log_retention: int) -> str:
-    storage = f"write_buffer: {write_buffer(size)}"
-    if b"log_retention" in subprocess.check_output([KVD, "--print-config=sample"]):
-        storage += f", log_retention: {log_retention}"  # kvd 0.10.0 does not know this key.
-    return (f"storage: {{ {storage} }}\n"
+    return (f"storage: {{ write_buffer: {write_buffer(size)}, log_retention: {log_retention} }}\n"
             "rebalance: { max_bytes_per_second: 1GiB }\n"
             "topology: { handback_after: 1s }\n"  # The wait doubles with each outage.
             "resp: { order: per_key }")

@@ -12,8 +12,9 @@ from control_plane import Shell, eventually
 from harness import ROOT
 from harness.manual import procedures
 from images import NEW, OLD
+from release import all_releases
 
-RELEASE = "821e2f4"
+RELEASE = all_releases()[-1].name
 
 _PAGES = ("deploy/manual/kubernetes.md", "deploy/manual/reference/kubernetes.md")
 _PATIENCE = 3600  # Seconds.
@@ -169,7 +170,7 @@ def upgrade(operator: Operator) -> None:
     """From the chart and the programs of RELEASE, in a namespace of its own."""
     commands = re.sub(r"(-n|namespace) kvd\b", r"\1 old", operator.commands("Install"))
     operator.sh(f"mkdir -p old; git -C {ROOT} archive {RELEASE} deploy/helm | tar -xC old")
-    operator.sh("grep -v '^rules:\\|identity:' kvd.yaml >old.yaml")  # That chart has no rules.
+    operator.sh("grep -v '^rules:\\|identity:' kvd.yaml >old.yaml")  # 0.13.0 has no such value.
     operator.sh(commands.replace("deploy/helm -f kvd.yaml",
                                  f"old/deploy/helm -f old.yaml --set image={OLD}"))
     (release,) = re.findall(r"\d+\.\d+\.\d+", operator.sh("kvd --version"))[:1]

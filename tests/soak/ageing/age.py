@@ -23,20 +23,16 @@ from harness import KVCTL, KVD, ROOT
 from life import RECORDS, Life
 from programs import programs_of
 from progress import State, Tally
+from release import all_releases
 from residents import living_in
 from units import size
 from workshop import Workshop
 
-RELEASES = ("dedde21", "d5626d4")  # 0.10.0 and 0.11.0.
 
-Programs = list[tuple[Path, Path]]  # kvd and kvctl, by the number of upgrades.
-
-
-def find_programs(stack: contextlib.ExitStack) -> Programs:
+def programs_of_last_release(stack: contextlib.ExitStack) -> tuple[Path, Path]:
     given = os.environ.get("KVD_RELEASES")
-    folders = [stack.enter_context(programs_of(commit, Path(given) if given else None))
-               for commit in RELEASES]
-    return [*((folder / "kvd", folder / "kvctl") for folder in folders), (KVD, KVCTL)]
+    last = stack.enter_context(programs_of(all_releases()[-1].name, Path(given) if given else None))
+    return last / "kvd", last / "kvctl"
 
 
 def check_clock(fleet: Fleet) -> None:
@@ -49,12 +45,12 @@ def check_clock(fleet: Fleet) -> None:
             assert found == expected, f"{found} keys that end at {end}, at {state.unix_time()}"
 
 
-def take_step(life: Life, programs: Programs) -> None:
+def take_step(life: Life) -> None:
     fleet, state = life.fleet, life.fleet.state
     fleet.workshop.advance_clock(state.unix_time())
-    if state.upgrades < min(20 * state.step // state.steps, len(RELEASES)):
+    if not state.upgrades and 10 * state.step >= state.steps:
         with life.checked():
-            upkeep.upgrade(fleet, *programs[state.upgrades + 1])
+            upkeep.upgrade(fleet, KVD, KVCTL)
     life.work_off(Tally(state.events, state.age(steps_on=1)), upkeep.disturb)
     churn.back_up_and_thin(fleet)
     sample = gauges.sizes(life)
@@ -91,16 +87,16 @@ def run(folder: Path, state: State, until: float) -> None:
     workshop.build()
     workshop.advance_clock(state.unix_time())
     with contextlib.ExitStack() as stack:
-        programs = find_programs(stack)
+        programs = (KVD, KVCTL) if state.upgrades else programs_of_last_release(stack)
         fleet = Fleet(folder / "aged", state, workshop)
         stack.callback(fleet.end)
-        fleet.kvd_path, fleet.kvctl_path = programs[state.upgrades]
+        fleet.kvd_path, fleet.kvctl_path = programs
         upkeep.bring_up(fleet)
         prepare_keys(fleet)
         life = Life(fleet, stack.enter_context(living_in(fleet)))
         compare_if_due(life)
         while state.step < state.steps and state.age() < until:
-            take_step(life, programs)
+            take_step(life)
             chart.write(folder, state)
             compare_if_due(life)
 

@@ -78,7 +78,6 @@ def back_up_accounts(fleet: Fleet, tally: Tally) -> None:
 def back_up_and_thin(fleet: Fleet) -> None:
     """Thinning verifies the backups that stay."""
     fleet.kvctl("backup create backups --cut --rate 0")
-    weekly = "--keep-weekly 6" if fleet.state.upgrades == 2 else ""
-    fleet.kvctl(f"backup prune backups --keep 3 {weekly} --yes")
+    fleet.kvctl("backup prune backups --keep 3 --keep-weekly 6 --yes")
     kept = len(fleet.rows("backup list backups"))
     assert kept <= 2 * (3 + 6), f"thinning has left {kept} backups of two prefixes"

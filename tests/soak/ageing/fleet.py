@@ -16,7 +16,7 @@ from harness import KVCTL, KVD, PATIENCE, Client, Port
 from harness.fixtures import TLS_FILES
 from workshop import Workshop
 
-STEADY = "n1"  # Only upgrades restart it, so its leaks add up.
+STEADY = "n1"  # Only the upgrade restarts it, so its leaks add up.
 VETERAN = "n2"  # It is restarted but never replaced, so it starts from an old directory.
 USERS = ("admin", "client")
 PARTITIONS = 256

@@ -100,7 +100,7 @@ def disturb(fleet: Fleet, tally: Tally) -> None:
     while tally.owed("replaced nodes"):
         (_replace_running, _replace_lost, _replace_disk)[tally.done["replaced nodes"] % 3](fleet)
         tally.add("replaced nodes")
-    while fleet.state.upgrades and tally.owed("changes of replicas"):  # 0.10.0 cannot do that.
+    while tally.owed("changes of replicas"):
         for count in (2, 3):
             _set_replicas(fleet, count)
             tally.add("changes of replicas")

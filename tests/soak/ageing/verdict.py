@@ -59,7 +59,7 @@ def tables(state: State) -> str:
     lines = ["| event | happened | due |", "|---|---|---|"]
     lines += [f"| {event} | {state.events[event]:,} | {due:,} |"
               for event, due in events_in(state.years).items()]
-    lines += [f"| upgrades | {state.upgrades} | 2 |", "",
+    lines += [f"| upgrades | {state.upgrades} | 1 |", "",
               f"| {'':29} | new then | half time |    new |    end | end/new | limit "
               "| end/half | limit | result |", "|---" * 10 + "|"]
     lines += ["| {:29} | {:8.1f} | {:9.1f} | {:6.1f} | {:6.1f} | {:7.2f} | {:5} | {:8.2f} | {:5} "
@@ -73,5 +73,5 @@ def tables(state: State) -> str:
 def misses(state: State) -> list[str]:
     happened = state.events | {"upgrades": state.upgrades}
     return [*(f"only {happened[event]} of {due} {event}" for event, due in
-              (events_in(state.years) | {"upgrades": 2}).items() if happened[event] < due),
+              (events_in(state.years) | {"upgrades": 1}).items() if happened[event] < due),
             *(miss for row in rows(state) for miss in row.misses())]
