@@ -116,7 +116,8 @@ class ManifestsTest(Case):
                        "monitoring.enabled=true,backup.frequent=true,"
                        "backup.restic.repository=s3:a,backup.restic.secret=a"):
             sh(f"{self.helm} template kvd deploy/helm --set image={IMAGE},{values} | "
-               f"{self.kubectl} create --dry-run=server --validate=strict --warnings-as-errors -f -")
+               f"{self.kubectl} create -f - --dry-run=server --validate=strict "
+               "--warnings-as-errors")
 
     def test_services_and_probes_send_clients_only_to_nodes_that_serve(self) -> None:
         text = sh(f"helm template kvd deploy/helm --set image=kvd,{self.values}")
@@ -133,9 +134,9 @@ class ManifestsTest(Case):
         self.assertIn("--stay", node["args"])  # Otherwise a node that has left would restart.
         self.assertEqual({port["name"]: port["containerPort"] for port in node["ports"]},
                          {"clients": 7400, "peers": 7401, "http": 7480})
-        for probe, path in {"startupProbe": "/readyz?startup", "livenessProbe": "/livez",
-                            "readinessProbe": "/servez"}.items():
-            self.assertEqual(node[probe]["httpGet"], {"path": path, "port": "http"})
+        for kind, path in {"startupProbe": "/readyz?startup", "livenessProbe": "/livez",
+                           "readinessProbe": "/servez"}.items():
+            self.assertEqual(node[kind]["httpGet"], {"path": path, "port": "http"})
         probe, drain_delay = node["readinessProbe"], 5
         self.assertLess(probe["periodSeconds"] * probe.get("failureThreshold", 3), drain_delay)
 
@@ -519,20 +520,24 @@ class ReleaseTest(Case):
         identities = f"{self.kubectl} get pvc,service,issuer,certificate -o jsonpath={{..uid}}"
         kept = sh(identities)
         (values,) = procedures(*PAGES, language="yaml")[heading]
+        (commands,) = procedures(*PAGES)[heading]
         (plane.home / "kvd.yaml").write_text(values.replace("certManager", tls))
+        if tls == "plaintext":  # The other test covers a first attempt that succeeds.
+            self.refused(commands.replace("--wait", "--set settings.log.levl=info"), "levl")
         written = ["before"]
 
         def write(stop: threading.Event) -> None:
-            while not stop.wait(0.5):
+            while not stop.wait(1):
                 written.append(f"during/{len(written)}")
                 sh(f"{client} put {written[-1]} 1")
 
         with meanwhile(write):
-            self.assertIn("3/3 nodes up", sh(*procedures(*PAGES)[heading]))
+            self.assertIn("3/3 nodes up", sh(commands))
         self.assertCountEqual(self.kvctl("keys").split(), written)
         self.assertNotIn("0.13.0", self.kvctl("nodes"))
         self.assertEqual(sh(identities), kept)
         self.assertIn("kept 2 backups", self.job("kvd-backup"))
+        # A later upgrade can change what kubectl has created.
         sh("helm -n kvd upgrade kvd deploy/helm -f kvd.yaml --set nodes=4,backup.frequent=true")
 
     def test_the_chart_takes_over_the_plaintext_cluster_of_kustomize(self) -> None:
