@@ -124,7 +124,10 @@ def _default_in(schema: dict, path: str) -> str | None:
     for name in path.split("."):
         schema = schema["properties"][name.removesuffix("[]")]
         schema = schema["items"] if name.endswith("[]") else schema
-    return str(schema["default"]) if "default" in schema else None
+    if "default" not in schema:
+        return None
+    default = schema["default"]
+    return str(default).lower() if isinstance(default, bool) else str(default)
 
 
 def check_defaults(source: str, schema: dict) -> list[Finding]:
