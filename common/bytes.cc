@@ -6,7 +6,6 @@
 #include <limits>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_replace.h"
 #include "common/check.h"
 
 namespace kvd {
@@ -36,10 +35,12 @@ size_t Utf8SequenceLength(std::string_view bytes) {
 }  // namespace
 
 std::string Quoted(std::string_view bytes, size_t max_bytes) {
-  const std::string escaped = absl::CHexEscape(std::string(bytes.substr(0, max_bytes)));
-  // Single quotes need no escape here, and the messages that log lines quote are full of them.
-  return fmt::format("\"{}\"{}", absl::StrReplaceAll(escaped, {{"\\'", "'"}}),
-                     bytes.size() > max_bytes ? "..." : "");
+  std::string out = "\"";
+  // Given the whole text, abseil would also escape the letters a to f and the digits after \xNN.
+  for (const char c : bytes.substr(0, max_bytes)) {
+    out += c == '\'' ? "'" : absl::CHexEscape({&c, 1});
+  }
+  return out + (bytes.size() > max_bytes ? "\"..." : "\"");
 }
 
 bool IsUtf8(std::string_view bytes) {

@@ -1,7 +1,7 @@
 #include "config/units.h"
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_replace.h"
 
 #include <fmt/format.h>
 
@@ -135,11 +135,12 @@ std::string FormatDuration(Duration duration) {
 
 std::string InQuotes(std::string_view text) {
   constexpr size_t kMaxBytes = 64;
-  const std::string escaped = absl::CHexEscape(std::string(text.substr(0, kMaxBytes)));
+  std::string out = "'";
   // Quotes and backslashes stay as they were typed, because advice repeats arguments in this form.
-  return fmt::format("'{}{}'",
-                     absl::StrReplaceAll(escaped, {{"\\\\", "\\"}, {"\\'", "'"}, {"\\\"", "\""}}),
-                     text.size() > kMaxBytes ? "..." : "");
+  for (const char c : text.substr(0, kMaxBytes)) {
+    out += absl::ascii_isprint(c) ? std::string(1, c) : absl::CHexEscape({&c, 1});
+  }
+  return out + (text.size() > kMaxBytes ? "...'" : "'");
 }
 
 Status Refused(std::string_view text, std::string_view why) {

@@ -9,6 +9,7 @@ using namespace std::string_literals;
 
 TEST(BytesTest, QuotedShowsOnlyPrintableAscii) {
   EXPECT_EQ(Quoted("it's\n\\'"), "\"it's\\n\\\\'\"");
+  EXPECT_EQ(Quoted("über1"), R"("\xc3\xbcber1")");
   EXPECT_EQ(Quoted("user:42"), R"("user:42")");
   EXPECT_EQ(Quoted("a\"b\\c"), R"("a\"b\\c")");
   EXPECT_EQ(Quoted("\x00\x1b[31m\xff"s), R"("\x00\x1b[31m\xff")");

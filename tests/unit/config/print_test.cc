@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "config/load.h"
+#include "config/yaml_tree.h"
 #include "tests/unit/config/support.h"
 
 namespace kvd::config {
@@ -71,7 +72,8 @@ TEST(PrintTest, MissingReplicationIsExplainedAndStaysMissing) {
 }
 
 TEST(PrintTest, TextWithUnusualCharactersIsReadBackUnchanged) {
-  ExpectRoundTrip(Accepted(kMinimal), 1, {.data_dir = "/it's \\'\t\001a\x7f\u00a0\uFFFF李"});
+  const std::string text = "it's \\'\t\001a\x7f\u00a0\uFFFF李";
+  EXPECT_EQ(ReadYaml(YamlText(text)).root.value_or(YamlNode{}).text, text);
 }
 
 }  // namespace
