@@ -183,9 +183,10 @@ TEST_F(RunBackupTest, AnotherClusterWithLowerVersionsIsRefusedUnlessTheyAreAllow
 TEST_F(RunBackupTest, AClusterThatCannotKeepOneStateIsBackedUpOnlyWithNoCut) {
   client::FakeKvd without_snapshots({.feature_level = 10});
   endpoints_ = without_snapshots.address();
-  without_snapshots.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
+  without_snapshots.Refuse({.reason = Reason::kPermissionDenied, .message = "no"});
   EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_, "--prefix", "a"}),
               HasSubstr("add --no-cut"));
+  without_snapshots.RefuseNext(0, {});
   Out({"backup", "create", dir_, "--prefix", "a", "--no-cut"});
 }
 
