@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "common/features.h"
+
 namespace kvd::node {
 
 void PeerIncarnations::Start(std::optional<topology::IncarnationTable> recorded) {
@@ -12,6 +14,9 @@ void PeerIncarnations::Start(std::optional<topology::IncarnationTable> recorded)
 }
 
 bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
+  // A release below kLowestLevel does not refuse this node. It would execute forwarded writes and
+  // apply entries whose formats it does not know, so it gets no frames until it is upgraded.
+  outbox_.SetMuted(peer, frame.envelope.feature_level < kLowestLevel);
   if (IsTooOld(peer, frame.envelope)) return false;
   const Membership& said = frame.membership;
   if (said.superseded_by) OnSuperseded(peer, *said.superseded_by);
@@ -36,7 +41,9 @@ bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope)
   if (envelope.feature_level >= needed) return false;
   // Do not log a frame that was merely delayed from before the peer's upgrade. Such a frame has the
   // incarnation that is already recorded, while a process started later has a new one.
-  const bool is_late = incarnations_->Find(envelope.from) == envelope.from_incarnation;
+  // Below kLowestLevel, that incarnation is a process that was not stopped for a cold start.
+  const bool is_late = envelope.feature_level >= kLowestLevel &&
+                       incarnations_->Find(envelope.from) == envelope.from_incarnation;
   if (!is_late && too_old_.insert(peer).second) {
     outbox_.LogOnce(
         {LogLevel::kError,

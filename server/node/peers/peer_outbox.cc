@@ -17,6 +17,14 @@ void PeerOutbox::LogOnce(LogLine line) {
   if (context_.shard.is_first()) effects_.log.push_back(std::move(line));
 }
 
+void PeerOutbox::SetMuted(NodeId peer, bool is_muted) {
+  if (is_muted) {
+    muted_.insert(peer);
+  } else {
+    muted_.erase(peer);
+  }
+}
+
 void PeerOutbox::DropGroup(GroupId group) {
   for (auto& [peer, frame] : frames_) {
     std::erase_if(frame.raft, [group](const GroupMessage& each) { return each.group == group; });
@@ -27,7 +35,9 @@ void PeerOutbox::Send() {
   for (auto at = frames_.begin(); at != frames_.end();) {
     auto& [peer, frame] = *at;
     // A Raft configuration may name nodes of a topology that this node does not have yet.
-    if (context_.topology->Find(peer) == nullptr && !context_.departed.contains(peer)) {
+    const bool is_unknown =
+        context_.topology->Find(peer) == nullptr && !context_.departed.contains(peer);
+    if (is_unknown || muted_.contains(peer)) {
       at = frames_.erase(at);
       continue;
     }

@@ -38,6 +38,9 @@ class PeerOutbox {
 
   void Drop(NodeId peer) { frames_.erase(peer); }
 
+  // Frames to a muted peer are discarded, as if the network had lost them.
+  void SetMuted(NodeId peer, bool is_muted);
+
   // Discards the pending Raft messages of a group whose local replica was removed.
   void DropGroup(GroupId group);
 
@@ -54,6 +57,7 @@ class PeerOutbox {
   Effects& effects_;
   std::map<NodeId, Frame> frames_;
   std::set<NodeId> answer_now_;
+  std::set<NodeId> muted_;
 };
 
 }  // namespace kvd::node

@@ -14,6 +14,7 @@ namespace kvd::node {
 namespace {
 
 using namespace std::chrono_literals;
+using ::testing::Contains;
 using ::testing::Each;
 using ::testing::Field;
 using ::testing::Ne;
@@ -110,6 +111,26 @@ TEST_F(UpgradeTest, OldNodeIsNotHeardOnceTheLevelHasRisen) {
   };
   EXPECT_EQ(std::ranges::count_if(world_.TakeLogOf(kN1), says), 1);
   EXPECT_THAT(world_.InTime(world_.Put(kN1, world_.KeyOf(kN3), "v")), StartsWith("written"));
+  world_.Upgrade(kN3);
+  (void)world_.PassUntil([this] { return world_.IsServedAsDesired(); });
+}
+
+// As when an operator has overlooked a node before a cold start.
+TEST_F(UpgradeTest, ANodeBelowTheLowestLevelIsReportedAndGetsNoFramesUntilItsUpgrade) {
+  bool is_too_old = true;
+  int frames_to_it = 0;
+  world_.SetFilter([&](World::Sent& sent) {
+    if (sent.from == kN3 && is_too_old) sent.frame.envelope.feature_level = kLowestLevel - 1;
+    if (sent.to == kN3) ++frames_to_it;
+    return true;
+  });
+  world_.Pass(1s);
+  frames_to_it = 0;
+  world_.Pass(5s);
+  EXPECT_EQ(frames_to_it, 0);
+  EXPECT_THAT(world_.TakeLogOf(kN1),
+              Contains(Field(&LogLine::message, StartsWith("peer is not heard, its kvd is too"))));
+  is_too_old = false;
   world_.Upgrade(kN3);
   (void)world_.PassUntil([this] { return world_.IsServedAsDesired(); });
 }
