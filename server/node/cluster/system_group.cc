@@ -51,7 +51,12 @@ void SystemGroup::OnRead(uint64_t number, const Result& result, const Topology& 
     if (topology_->epoch > own.epoch) effects_.decided = topology_;
     // After a cold start the group holds the level of an older release. A leader that runs
     // kLowestRelease would not lift it, and would lower the cluster's level with its next write.
-    if (topology::EncodeTopology(*topology_) != found->value) Propose(*topology_);
+    // The new epoch makes an absent member fetch it, if that returns with kLowestRelease.
+    if (topology::EncodeTopology(*topology_) != found->value) {
+      Topology lifted = *topology_;
+      ++lifted.epoch.value;
+      Propose(std::move(lifted));
+    }
   } else {
     effects_.read = ++number_;  // The read failed or timed out: retry.
     return;

@@ -46,7 +46,9 @@ TEST_F(SystemGroupTest, ALeaderAtOnceStoresTheLevelThatAColdStartHasLifted) {
   group_.OnLeading(6);
   group_.OnRead(group_.TakeEffects().read.value(),
                 Found{.value = topology::EncodeTopology(old), .version = version_}, lifted, now_);
-  EXPECT_EQ(Written(Wanted()), lifted);
+  Topology next = lifted;
+  ++next.epoch.value;
+  EXPECT_EQ(Written(Wanted()), next) << "members fetch only a topology with a higher epoch";
 }
 
 TEST_F(SystemGroupOfAFoundingTest, NothingIsDecidedBeforeAllHoldTheFirstTopology) {
