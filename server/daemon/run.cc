@@ -20,6 +20,7 @@
 
 #include "common/unicode/width.h"
 #include "server/daemon/background.h"
+#include "server/daemon/data/cold_start.h"
 #include "server/daemon/instance.h"
 #include "server/daemon/process/heap_trimmer.h"
 #include "server/daemon/process/log_lines.h"
@@ -303,6 +304,20 @@ int RunAsTold(const NodeCommandLine& line, const OnStarted& started) {
                                                       : Run(line, started);
 }
 
+// Old data is only a warning, because the service also makes this check to reload an older release.
+Ended CheckConfigAndData(const NodeCommandLine& line) {
+  Ended ended = CheckConfig(line);
+  if (ended.code != kOk || !(line.node_flag || line.node_environment)) return ended;
+  const auto made = MakeSetup(line);
+  const auto* setup = std::get_if<Setup>(&made);
+  if (setup == nullptr) return ended;
+  if (const Status opens = CheckColdStart(*setup); !opens.ok()) {
+    ended.error += fmt::format("{}: warning: {} would not start: {}\n", setup->path,
+                               setup->node.name, Message(opens));
+  }
+  return ended;
+}
+
 // Opens /dev/null for closed standard streams. Otherwise a data file could get their descriptor,
 // and terminal output would corrupt it.
 void OpenStandardStreams() {
@@ -331,7 +346,7 @@ int Main(int argc, const char* const* argv) {
   const auto& line = std::get<NodeCommandLine>(parsed);
   switch (line.action) {
     case NodeCommandLine::Action::kCheckConfig:
-      return Report(CheckConfig(line));
+      return Report(CheckConfigAndData(line));
     case NodeCommandLine::Action::kCheckAccess:
       return Report(CheckAccess(line));
     case NodeCommandLine::Action::kPrintEffective:

@@ -57,6 +57,9 @@ def check_refused(cluster: Cluster, kvd: Path, options: list[str], *remedies: st
                          capture_output=True, text=True, check=False, timeout=60)
     if ran.returncode != 78 or not all(remedy in ran.stderr for remedy in remedies):
         sys.exit(f"a start on old data with {options}: exit code {ran.returncode}, {ran.stderr}")
+    checked = subprocess.run([*ran.args, "--check-config"], capture_output=True, text=True, check=True)
+    if not all(remedy in checked.stderr for remedy in remedies):
+        sys.exit(f"--check-config with {options} does not warn of old data: {checked.stderr}")
     if files_of(cluster.data_dir(node)) != before:
         sys.exit(f"a refused start with {options} has changed {cluster.data_dir(node)}")
 

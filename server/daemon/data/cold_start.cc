@@ -35,8 +35,8 @@ Status CheckMayLift(const topology::Topology& stored, const Setup& setup) {
   };
   if (stored.members.size() > 1 && !setup.all_nodes_stopped) {
     return refuse(fmt::format(
-        "Either finish a rolling upgrade to {} first, or stop all nodes of the cluster and start "
-        "each with --all-nodes-stopped (KVD_ALL_NODES_STOPPED=1), which has no way back.",
+        "Either finish a rolling upgrade to {} first, or stop all nodes that run an older release "
+        "and start each with --all-nodes-stopped (KVD_ALL_NODES_STOPPED=1), which has no way back.",
         kLowestRelease));
   }
   if (setup.max_feature_level < kLowestLevel) {
