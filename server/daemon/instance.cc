@@ -509,8 +509,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   for (const config::SettingChange& change : changes) {
     if (change.key == "cluster.replication") {
       logger_.Write(
-          WarningLine("configuration not changed: kvctl replicas sets this number; below feature "
-                      "level 8 put it back, or the next start is refused",
+          WarningLine("configuration not changed: kvctl replicas sets this number",
                       {{"key", change.key}, {"before", change.before}, {"after", change.after}}));
       continue;
     }
