@@ -182,7 +182,7 @@ void ClusterMembership::OnTopology(NodeId peer, const std::string& record) {
   }
   effects_.log.push_back({LogLevel::kError,
                           "topology",
-                          "a peer sent a topology that is none of this cluster, it is not used: " +
+                          "a peer sent a topology that cannot be used: " +
                               (topology.ok() ? "it is of cluster " + topology->cluster_id.ToString()
                                              : Message(topology.status())),
                           {{"peer", context_.NameOf(peer)}}});
