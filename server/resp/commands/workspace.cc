@@ -169,11 +169,13 @@ std::optional<uint64_t> Workspace::SizeOf(std::string_view key) {
   return slot->key.size() + (tree ? tree->bytes() : value->size());
 }
 
-bool Workspace::HasDeleted(std::string_view key) {
+bool Workspace::HasSeenAbsent(std::string_view key) {
   const auto found = table_.slots().find(StoredName(database_, key));
   if (found == table_.slots().end()) return false;
   const Slot& slot = found->second;
-  return slot.used_by == task_number_ && slot.is_changed() && !slot.exists();
+  // A noted key passes for absent until it is read. A failed blind write has not looked at its key.
+  const bool was_seen = slot.is_changed() || slot.is_noted || slot.known != Extent::kNothing;
+  return slot.used_by == task_number_ && was_seen && !slot.exists();
 }
 
 std::optional<Version> Workspace::VersionOf(std::string_view stored_key) {

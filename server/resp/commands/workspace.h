@@ -176,8 +176,8 @@ class Workspace {
   // The bytes of its stored name and its value, as `kvctl du` counts them. It reads no page.
   [[nodiscard]] std::optional<uint64_t> SizeOf(std::string_view key);
 
-  // Whether the running task has used the key, and the pass has deleted it. This is no use of it.
-  [[nodiscard]] bool HasDeleted(std::string_view key);
+  // Whether the running task has deleted the key, or found it absent. This is no use of the key.
+  [[nodiscard]] bool HasSeenAbsent(std::string_view key);
 
   // The version that was read; nullopt if a command has changed the key since.
   [[nodiscard]] std::optional<Version> VersionOf(std::string_view stored_key);

@@ -46,20 +46,21 @@ bool ListsAlike(const Listing& one, const Listing& other) {
 NameSet WrittenNames(const Glob& match, Workspace& workspace) {
   NameSet written;
   for (const KeyTable::Slot* slot : workspace.task().used) {
+    if (!slot->is_changed() || !slot->exists()) continue;
     const auto name = NameIn(workspace.database(), slot->key);
-    if (slot->is_changed() && slot->exists() && name && match.Matches(*name)) written.insert(*name);
+    if (name && match.Matches(*name)) written.insert(*name);
   }
   return written;
 }
 
-// `listed` with the keys of `written`, and without those that the task has deleted.
+// `listed` with the keys of `written`, and without those that the task has seen to be absent.
 Reply AmendListed(const Reply& listed, const NameSet& written, Workspace& workspace) {
   workspace.Spend(FootprintOf(listed));
   Reply names = Reply::Array();
   if (workspace.has_failed()) return names;
   for (const std::string_view name : written) names.items.push_back(Reply::Bulk(std::string(name)));
   for (const Reply& name : listed.items) {
-    if (!written.contains(name.text) && !workspace.HasDeleted(name.text))
+    if (!written.contains(name.text) && !workspace.HasSeenAbsent(name.text))
       names.items.push_back(name);
   }
   return names;
@@ -135,7 +136,7 @@ Reply ScanInScript(const Words& words, Workspace& workspace) {
   if (auto* error = std::get_if<Reply>(&read)) return std::move(*error);
   auto& options = std::get<ScanOptions>(read);
   if (IsTooLongToList(options.pattern, workspace)) return PatternTooLong();
-  const auto is_deleted = [&](const Reply& name) { return workspace.HasDeleted(name.text); };
+  const auto is_absent = [&](const Reply& name) { return workspace.HasSeenAbsent(name.text); };
   Reply names = Reply::Array();
   // As in Redis, keys that the script has deleted do not count toward COUNT, so further pages make
   // up for them. Otherwise a script that deletes a page and scans from 0 again would find nothing.
@@ -151,7 +152,7 @@ Reply ScanInScript(const Words& words, Workspace& workspace) {
     std::ranges::move(found.items, std::back_inserter(names.items));
     options.cursor = static_cast<uint64_t>(*ToInteger(pages.front().items[0].text));
     needs_more = options.cursor != 0 && std::cmp_less(names.items.size(), options.count) &&
-                 std::ranges::any_of(pages.front().items[1].items, is_deleted);
+                 std::ranges::any_of(pages.front().items[1].items, is_absent);
   }
   std::erase_if(names.items, [&](const Reply& name) {
     return options.type && !Is(*options.type, workspace.TypeNameOf(name.text));

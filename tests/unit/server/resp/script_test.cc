@@ -1,7 +1,9 @@
 #include "server/resp/scripts/script.h"
 
 #include <chrono>
+#include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_split.h"
@@ -319,6 +321,22 @@ TEST_F(ScriptScanTest, AScriptThatDeletesEachPageMayScanFromZeroAgain) {
                 "until #keys == 0 return n"),
             ":" + std::to_string(kKeys));
   EXPECT_EQ(KeysWith("0"), 0);
+}
+
+TEST_F(ScriptScanTest, AScanFromZeroLeavesOutAListedKeyThatTheScriptHasFoundAbsent) {
+  backend_.before = [&](const node::Operation& operation) -> std::optional<Refusal> {
+    if (std::holds_alternative<node::AtomicRead>(operation)) backend_.keys.erase("t:100");
+    return std::nullopt;
+  };
+  EXPECT_EQ(Run("local n = 0 repeat local keys = redis.call('scan', 0, 'match', 't:10*')[2] "
+                "for _, key in ipairs(keys) do n = n + redis.call('del', key) end "
+                "until #keys == 0 return n"),
+            ":110");
+}
+
+TEST_F(ScriptScanTest, AKeyStaysListedAfterAWriteToItHasFailed) {
+  EXPECT_EQ(Run("redis.pcall('setex', 't:7999', 'never', 1) return #redis.call('keys', 't:7999')"),
+            ":1");
 }
 
 TEST_F(ScriptTest, ATransactionHoldsAScriptOnceAndKeepsItThroughAFlush) {
