@@ -173,11 +173,11 @@ std::string KeyInField(std::string_view key) {
 }
 
 std::string ShowKey(std::string_view key) {
-  // A backslash must be escaped, or the key a\n would look like a key with a line break.
-  const bool plain = KeyOnTerminal(key) == key &&
-                     key.find_first_of("\"\\") == std::string_view::npos &&
+  const bool plain = KeyOnTerminal(key) == key && key.find('"') == std::string_view::npos &&
                      CountCharacters(key) <= 64;
-  return plain ? fmt::format("\"{}\"", key) : Quoted(key);
+  if (!plain) return Quoted(key);
+  // A backslash must be escaped, or the key a\n would look like a key with a line break.
+  return fmt::format("\"{}\"", absl::StrReplaceAll(std::string(key), {{"\\", "\\\\"}}));
 }
 
 }  // namespace kvd::kvctl

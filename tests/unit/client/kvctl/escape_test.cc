@@ -33,6 +33,10 @@ TEST(EscapeTest, NoTwoKeysLookAlikeInAMessage) {
   EXPECT_EQ(shown.size(), keys.size());
 }
 
+TEST(EscapeTest, ABackslashLeavesTheLettersOfAKeyReadableInAMessage) {
+  EXPECT_EQ(ShowKey(R"(CORP\müller)"), R"("CORP\\müller")");
+}
+
 TEST(EscapeTest, ATerminalShowsWhatHasNoShape) {
   EXPECT_EQ(KeyOnTerminal("a b 李 é"), "a b 李 é");
   EXPECT_EQ(KeyOnTerminal("a\u200b "), R"(a\xe2\x80\x8b\x20)");
