@@ -1,14 +1,14 @@
 #include "config/units.h"
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
-
 #include <fmt/format.h>
 
 #include <array>
 #include <charconv>
 #include <limits>
 #include <optional>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 
 namespace kvd::config {
 namespace {

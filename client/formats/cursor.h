@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "common/status.h"
-
 #include "common/unicode/utf16.h"
 
 namespace kvd::formats {
