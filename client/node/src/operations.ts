@@ -184,7 +184,7 @@ function withTerms(write: pb.KeyWrite, terms: Terms): pb.KeyWrite {
   return write;
 }
 
-/** Whether the requests of the first release can express the write. Every cluster knows those. */
+/** Whether the plain requests, such as `put`, can express the write. */
 function isPlain(write: pb.KeyWrite): boolean {
   const { touch, check, ifValue, ifExists, ttlMs, expiresAtMs, keepTtl, ttlIfNewMs } = write;
   const expiry = ttlMs ?? expiresAtMs ?? keepTtl ?? ttlIfNewMs;
