@@ -186,6 +186,13 @@ std::string Session::AdviceFor(const Failure& failure) const {
   if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) {
     return std::string(kShellStays);
   }
+  if (!settings_.tls_context.empty() &&
+      failure.message.find("leave out --cacert") != std::string::npos) {
+    return fmt::format(
+        ". The context {0} has such files; if its cluster has no TLS, run kvctl context rm {0}, "
+        "and add it again",
+        settings_.tls_context);
+  }
   if (failure.reason == "UNREACHABLE" && !settings_.unread_cluster_file.empty()) {
     return ". Is kvd running? To try the other nodes too, add --cluster-file " +
            settings_.unread_cluster_file;

@@ -148,6 +148,7 @@ class SettingsMaker {
     const auto it = contexts->saved.find(name);
     if (it != contexts->saved.end()) {
       context_ = it->second;
+      if (context_.contains("cacert") || context_.contains("cert")) settings_.tls_context = name;
     } else if (named) {
       Fail(fmt::format("{}: there is no context {}; kvctl context list shows them", named->source,
                        config::InQuotes(name)));
@@ -291,7 +292,9 @@ Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& aroun
     KVD_ASSIGN_OR_RETURN(const Settings target, TargetSettingsOf(line, around));
     settings.target = target.client;
     settings.knows_of_cluster = true;
-    settings.unread_cluster_file.clear();  // It may be the target that does not answer.
+    // It may be the target that does not answer.
+    settings.unread_cluster_file.clear();
+    settings.tls_context.clear();
   }
   return settings;
 }

@@ -29,6 +29,7 @@ struct Settings {
   std::optional<client::Options> target;  // Of replicate: the cluster that its --to options name.
   bool knows_of_cluster = true;     // The user has named one, or this machine has traces of one.
   std::string unread_cluster_file;  // One that kvd would find, if the user has named no cluster.
+  std::string tls_context;          // The name of the context that has given TLS files, if any.
   Format output = Format::kText;
   bool out_colour = false;
   bool err_colour = false;

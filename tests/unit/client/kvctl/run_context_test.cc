@@ -10,6 +10,7 @@
 #include "client/kvctl/cli/cluster_traces.h"
 #include "client/kvctl/cli/contexts.h"
 #include "client/kvctl/cli/session.h"
+#include "tests/support/authority.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
@@ -124,6 +125,14 @@ TEST_F(RunContextTest, KeptTlsFilesAreUsedUntilTheContextIsRemoved) {
   Out({"context", "rm", "p"});
   Out({"context", "add", "p", "-e", node_.address()});
   Out({"--context", "p", "ping"});
+}
+
+TEST_F(RunContextTest, AClusterWithoutTlsNamesTheContextThatHasTheTlsFiles) {
+  const testing::TempFolder certificates;
+  const testing::Authority authority(certificates.path() / "ca");
+  Out({"context", "add", "p", "-e", node_.address(), "--cacert", authority.ca()});
+  EXPECT_THAT(Err(ExitCode::kUnreachable, {"--context", "p", "ping"}),
+              HasSubstr("run kvctl context rm p, and add it again"));
 }
 
 TEST_F(RunContextTest, TheFieldKeptOfAStoredContextIsIgnored) {
