@@ -107,9 +107,9 @@ TEST_F(CommandsTest, UnwatchEndsWatchingOnlyOutsideOfMulti) {
 TEST_F(CommandsTest, AtomicCommandsRefuseTooManyKeysAndCountingOnesTakeThem) {
   for (int i = 0; i < 2500; i += 2) backend_.Put("k" + std::to_string(i), "v");
   EXPECT_THAT(Say("MGET" + Numbered("k", 1001)), StartsWith("*1001 "));
-  EXPECT_THAT(Say("MGET" + Numbered("k", 16'001)), HasSubstr("the limit is 16000"));
-  EXPECT_EQ(Say("EXISTS" + Numbered("k", 16'001) + "\nPING"), ":1250 +PONG");
-  EXPECT_EQ(Say("DEL" + Numbered("k", 16'001)), ":1250");
+  EXPECT_THAT(Say(AsArray("MGET" + Numbered("k", 16'001))), HasSubstr("the limit is 16000"));
+  EXPECT_EQ(Say(AsArray("EXISTS" + Numbered("k", 16'001)) + "\r\nPING"), ":1250 +PONG");
+  EXPECT_EQ(Say(AsArray("DEL" + Numbered("k", 16'001))), ":1250");
 }
 
 TEST_F(CommandsTest, TheDefaultUserLogsInWithAnyPasswordOnlyWhereNoneIsNeeded) {

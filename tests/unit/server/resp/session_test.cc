@@ -72,7 +72,8 @@ TEST_F(SessionTest, AnOutageIsAnErrorThatClientsRepeat) {
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), ":0");
   backend_.Put("a", "1");
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-CLUSTERDOWN"));
-  EXPECT_THAT(Say("DEL a" + Numbered("k", 16'001)), StartsWith("-ERR for a part of the keys"));
+  EXPECT_THAT(Say(AsArray("DEL a" + Numbered("k", 16'001))),
+              StartsWith("-ERR for a part of the keys"));
 }
 
 TEST_F(SessionTest, AnOutageRefusesTheRestOfAPipelineWhichClientsRepeatAsAWhole) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "server/resp/session/session.h"
 #include "tests/unit/server/resp/fake_backend.h"
@@ -65,6 +66,17 @@ inline std::string Numbered(std::string_view word, int count) {
   std::string words;
   for (int i = 0; i < count; ++i) words += " " + std::string(word) + std::to_string(i);
   return words;
+}
+
+// `line` as an array of bulk strings, for a request that is too long to be sent inline. Send() adds
+// the last line break.
+inline std::string AsArray(const std::string& line) {
+  const std::vector<std::string> words = absl::StrSplit(line, ' ');
+  std::string request = "*" + std::to_string(words.size());
+  for (const std::string& word : words) {
+    request += "\r\n$" + std::to_string(word.size()) + "\r\n" + word;
+  }
+  return request;
 }
 
 }  // namespace kvd::resp
