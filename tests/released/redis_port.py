@@ -143,7 +143,9 @@ def restart(cluster: RespCluster, node: str, programs: Path) -> None:
 
 def check_upgrade(old: Path, new: Path, folder: Path) -> None:
     (folder / "target").mkdir(parents=True)
-    cluster, target = RespCluster(folder), RespCluster(folder / "target", ("n1",))
+    # The releases differ in the default of this setting.
+    cluster = RespCluster(folder, settings="resp: { script_errors: undo }")
+    target = RespCluster(folder / "target", ("n1",))
     try:
         cluster.start_all(old / "kvd")
         fields, replies = dict(FIELDS), released_replies(cluster, "n1")
