@@ -138,6 +138,13 @@ TEST_F(RunWriteTest, ABadItemIsNamedAndNothingIsSent) {
   EXPECT_EQ(tagged_.calls(), 0);
 }
 
+TEST_F(RunWriteTest, ABatchInLatin1IsRefused) {
+  console_.in = "put {u}a 1\nput {u}b K\xE4se\n";
+  EXPECT_THAT(Err(ExitCode::kUsage, {"batch", "-"}),
+              HasSubstr(R"(line 2: "K\xe4se" is not UTF-8 text)"));
+  EXPECT_EQ(tagged_.calls(), 0);
+}
+
 TEST_F(RunWriteTest, AShellKeepsTheTtlOfAPutAmongGroupedOnes) {
   console_.in = "put a 1\nput b 2 --ttl=30s\nput c 3\nttl b\ncount\n";
   EXPECT_EQ(Out({"shell", "--unordered", "-q"}), "30s\n3\n");
