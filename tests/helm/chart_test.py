@@ -478,12 +478,13 @@ class ReleaseTest(Case):
 
     def setUp(self) -> None:
         self.kubectl = "kubectl -n kvd"
-        self.addCleanup(sh, "kubectl delete namespace kvd")
+        self.addCleanup(sh, "kubectl delete namespace kvd --ignore-not-found")
 
     def test_a_cluster_below_level_10_is_upgraded_only_with_all_nodes_stopped(self) -> None:
         (plane.home / "kvd.yaml").write_text(
-            f"image: {IMAGE}\ntls: {{ certManager: true }}\n{SMALL}")
-        sh(f"helm -n kvd install kvd old/deploy/helm -f kvd.yaml --create-namespace --wait "
+            f"image: {IMAGE}\ntls: {{ certManager: true }}\n"
+            + SMALL.replace("allowFewerReplicas: true\n", ""))  # The old chart lacks that value.
+        sh("helm -n kvd install kvd old/deploy/helm -f kvd.yaml --create-namespace --wait "
            f"--set image={OLD_IMAGE},env.KVD_MAX_FEATURE_LEVEL=9")
         self.kvctl("put a 1")
         (commands,) = procedures(*PAGES)["Upgrade with all nodes stopped"]
