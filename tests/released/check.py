@@ -217,9 +217,9 @@ def main() -> None:
         return
     print(f"== the upgrade from {releases[-1].name}", flush=True)
     with programs_of(releases[-1].name, arguments.programs) as old:
-        for check in (check_upgrade, check_held_upgrade, check_copies, check_redis_port,
-                      check_old_cluster):
-            run_in_folder(check, old, binaries)
+        for upgrade in (check_upgrade, check_held_upgrade, check_copies, check_redis_port,
+                        check_old_cluster):
+            run_in_folder(upgrade, old, binaries)
         run_in_folder(check_surface, releases[-1], old, binaries)
 
 

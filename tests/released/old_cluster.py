@@ -19,6 +19,9 @@ class Joiner(Cluster):
     def _command(self, node: str, kvd: Path) -> list[str | Path]:
         return [*super()._command(node, kvd), "--join", self._peer_address]
 
+    def names_the_guide(self) -> bool:
+        return "manual/upgrade.md" in self.log("n3")
+
 
 def check_old_cluster(old: Path, new: Path, folder: Path) -> None:
     cluster = Cluster(folder, ("n1", "n2"), "old", PARTITIONS)
@@ -30,8 +33,7 @@ def check_old_cluster(old: Path, new: Path, folder: Path) -> None:
             joiner = Joiner(folder / f"at-{node}", cluster.peer_address(node))
             try:
                 joiner.start("n3", new / "kvd")
-                await_that("the new node says why it does not join",
-                           lambda joiner=joiner: "manual/upgrade.md" in joiner.log("n3"))
+                await_that("the new node says why it does not join", joiner.names_the_guide)
             finally:
                 joiner.end()
             ran = run(new / "kvctl", cluster.endpoints(node), "put", "k", "v")

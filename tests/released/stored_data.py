@@ -41,7 +41,8 @@ def serve(cluster: Cluster, kvd: Path, nodes: tuple[str, ...]) -> str:
     """Starts some of the nodes, and returns their endpoints."""
     for node in nodes:
         cluster.start(node, kvd)
-    await_that(f"{nodes} serve", lambda: all(fetch(cluster.http(node), "/servez") for node in nodes))
+    await_that(f"{nodes} serve",
+               lambda: all(fetch(cluster.http(node), "/servez") for node in nodes))
     return cluster.endpoints(*nodes)
 
 
@@ -57,7 +58,8 @@ def check_refused(cluster: Cluster, kvd: Path, options: list[str], *remedies: st
                          capture_output=True, text=True, check=False, timeout=60)
     if ran.returncode != 78 or not all(remedy in ran.stderr for remedy in remedies):
         sys.exit(f"a start on old data with {options}: exit code {ran.returncode}, {ran.stderr}")
-    checked = subprocess.run([*ran.args, "--check-config"], capture_output=True, text=True, check=True)
+    checked = subprocess.run([*ran.args, "--check-config"], capture_output=True, text=True,
+                             check=True)
     if not all(remedy in checked.stderr for remedy in remedies):
         sys.exit(f"--check-config with {options} does not warn of old data: {checked.stderr}")
     if files_of(cluster.data_dir(node)) != before:
@@ -118,7 +120,7 @@ def check_lost_node(release: Path, binaries: Path, folder: Path) -> None:
         allow_cold_start(release, cluster)
         endpoints = serve(cluster, binaries / "kvd", ("n2", "n3", "n4"))
         compare(kvctl, endpoints, expected_of(release, "released"))
-        remove = [kvctl, "-e", endpoints, "-q", "remove", "n1", "--confirm=n1", "--wait"]
+        remove = [str(kvctl), "-e", endpoints, "-q", "remove", "n1", "--confirm=n1", "--wait"]
         await_that("the lost node is removed",
                    lambda: subprocess.run(remove, capture_output=True, check=False).returncode == 0)
         check_sound(release, kvctl, endpoints)
@@ -129,7 +131,8 @@ def check_recovery(release: Path, binaries: Path, folder: Path) -> None:
     """Two of the four nodes have a replica of every key. Their new cluster needs no flag."""
     survivors = ("n1", "n2")
     with stored(release, "released", folder) as cluster:
-        subprocess.run([binaries / "kvd", "recover", "--accept-data-loss", f"--config={cluster.file}",
+        subprocess.run([binaries / "kvd", "recover", "--accept-data-loss",
+                        f"--config={cluster.file}",
                         *(f"--data-dir={cluster.data_dir(node)}" for node in survivors)],
                        check=True, stdout=subprocess.DEVNULL)
         endpoints = serve(cluster, binaries / "kvd", survivors)
