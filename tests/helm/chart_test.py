@@ -477,8 +477,10 @@ class ReleaseTest(Case):
         sh(f"mkdir old; git -C {ROOT} archive {RELEASE} deploy | tar -xC old")
 
     def setUp(self) -> None:
-        self.kubectl = "kubectl -n kvd"
+        # This cleanup runs last: the scheduler cannot bind pods in a namespace that is terminating.
         self.addCleanup(sh, "kubectl delete namespace kvd --ignore-not-found")
+        super().setUp()
+        self.kubectl = "kubectl -n kvd"
 
     def test_a_cluster_below_level_10_is_upgraded_only_with_all_nodes_stopped(self) -> None:
         (plane.home / "kvd.yaml").write_text(
@@ -493,7 +495,6 @@ class ReleaseTest(Case):
         self.refused(rolling, "too old for a rolling upgrade")
         self.refused(cold_start, "too old for a rolling upgrade")
         kubelet.down.update(("kvd-0", "kvd-1", "kvd-2"))
-        self.addCleanup(kubelet.down.clear)
         self.refused(cold_start, "pods exist that may run an older release")
         kubelet.down.clear()
 
@@ -522,6 +523,8 @@ class ReleaseTest(Case):
         kept = sh(identities)
         (values,) = procedures(*PAGES, language="yaml")[heading]
         (commands,) = procedures(*PAGES)[heading]
+        if sh("helm version --short").startswith("v3"):
+            commands = commands.replace("--server-side=false", "")
         (plane.home / "kvd.yaml").write_text(values.replace("certManager", tls))
         if tls == "plaintext":  # The other test covers a first attempt that succeeds.
             self.refused(commands.replace("--wait", "--set settings.log.levl=info"), "levl")
