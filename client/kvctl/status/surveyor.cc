@@ -132,6 +132,7 @@ void AdoptLoads(const client::ClusterStatus& witness, client::ClusterStatus& sta
 bool IsInTransition(const client::ClusterStatus& status) {
   const auto changing = static_cast<size_t>(std::ranges::count_if(status.nodes, [](auto& node) {
     if (node.state == client::NodeState::kSuspect && !node.load) return true;
+    if (node.state == client::NodeState::kDraining && node.replicas == 0) return true;
     return IsAbsent(node.state) && node.replicas == 0 && node.silent < std::chrono::seconds(1);
   }));
   return CountUp(status) + changing == status.nodes.size() &&
