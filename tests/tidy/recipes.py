@@ -9,7 +9,7 @@ from tree import PRODUCT, Finding, line_of, without_comments
 PAGE = "CONTRIBUTING.md"
 EXAMPLES = {
     "A new operation on keys": r"Action::kTouch|TouchAnswer|message Touch|kTouchesTooMuch"
-                               r"|\bkTouch = |\bkExpiry = |cluster\(\)\.Touch",
+                               r"|\bkTouch = |cluster\(\)\.Touch",
     "A new key of the cluster file": r"\bmax_concurrent\b",
     "A new command of kvctl": r'\bDoctor\b|"doctor"|commands_doctor',
     "A new metric": r"kvd_node_forwards_total|counts_\.forwards|uint64_t forwards\b",
