@@ -20,7 +20,7 @@ _NOT_NEEDED = ("client/example/", "client/python/tests/", "config/examples/",
                "client/api/lock_keeper.cc", "client/api/session_partition.cc",
                "client/codec/op.cc", "client/kvctl/keys/commands_batch.cc",
                "server/node/core/validation.cc", "server/node/transactions/coordinator.cc",
-               "server/node/transactions/participant.cc", "server/partition/watch.h")
+               "server/node/transactions/participant.cc")
 
 
 def _mentions(path: str, text: str, example: str) -> bool:
