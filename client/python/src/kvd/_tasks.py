@@ -9,9 +9,11 @@ import grpc
 
 from . import _fork
 from ._core import pipeline
-from ._core.runtime import CallError, Carried, DisconnectedError, Steps, open_channel
+from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
 
 T = TypeVar("T")
+
+_LONGEST_SHIELD = 1.0  # For how many seconds a release may delay a cancellation.
 
 _running: set[asyncio.Task[Any]] = set()  # A loop keeps only weak references to its tasks.
 
@@ -217,10 +219,28 @@ class Tasks:
     def spawn(self, steps: Steps[None]) -> None:
         _start(steps)
 
+    async def shield(self, steps: Steps[T]) -> T:
+        """`asyncio.shield` would not wait, so the caller could close the client or end the loop.
+
+        anyio cancels a task again at each `await`, until the task has left the cancelled scope.
+        That keeps the loop busy, which is one more reason to limit the wait.
+        """
+        task = _start(steps)
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            task.add_done_callback(lambda _: task.cancelled() or task.exception())  # Not logged.
+            until = now() + _LONGEST_SHIELD
+            while not task.done() and now() < until:
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.wait([task], timeout=until - now())
+            raise
+        return task.result()
+
     async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
         return await asyncio.gather(*all_steps)
 
     async def wait_closed(self) -> None:
         loop = asyncio.get_running_loop()
         if lifetimes := [task for task in self._lifetimes if task.get_loop() is loop]:
-            await asyncio.wait(lifetimes)
+            await self.shield(asyncio.wait(lifetimes))

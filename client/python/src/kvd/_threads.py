@@ -225,6 +225,9 @@ class Threads:
     def spawn(self, steps: Steps[None]) -> None:
         _start(finish, steps)
 
+    async def shield(self, steps: Steps[T]) -> T:
+        return await steps
+
     async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
         running = dict(enumerate(all_steps))
         results: list[Any] = [None] * len(running)

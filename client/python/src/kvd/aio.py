@@ -5,7 +5,9 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from typing import Any, Self, TypeVar
 
 from . import _fork
+from ._core import unchecked
 from ._core.arguments import Data, Range, Seconds
+from ._core.callbacks import refuse_generators
 from ._core.caller import Caller, OnAttempt
 from ._core.lease import OnLost
 from ._core.lock import BaseLock
@@ -235,6 +237,7 @@ class Client(Operations):
     async def transact(
         self, function: Callable[[Transaction], Awaitable[T]], *, timeout: Seconds | None = None
     ) -> T:
+        refuse_generators(function=function)
         return await transact(self._caller, Transaction, function, timeout)
 
     def scan(
@@ -249,6 +252,7 @@ class Client(Operations):
         stale: bool = False,
         timeout: Seconds | None = None,
     ) -> AsyncIterator[Entry]:
+        unchecked.check(self._caller, "scan", "scan", stale)
         scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
         return _entries(scan)
 
@@ -264,6 +268,7 @@ class Client(Operations):
         on_dropped: OnKey | None = None,
         on_restored: OnKey | None = None,
     ) -> Session:
+        refuse_generators(on_dropped=on_dropped, on_restored=on_restored)
         return Session(self, ttl, on_dropped, on_restored)
 
     def watch(
@@ -278,6 +283,7 @@ class Client(Operations):
         atomic: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
+        refuse_generators(on_outage=on_outage)
         request = watch_request(prefix, key, from_now, resume, values, strict, atomic)
         return Watch(self._caller, request, on_outage)
 
@@ -290,6 +296,7 @@ class Client(Operations):
         on_update: OnUpdate | None = None,
         on_error: OnError | None = None,
     ) -> Mirror:
+        refuse_generators(on_change=on_change, on_update=on_update, on_error=on_error)
         return Mirror(self._caller, prefix, atomic, on_change, on_update, on_error)
 
     def lock(
@@ -301,6 +308,7 @@ class Client(Operations):
         holder: Data = "",
         on_lost: OnLost | None = None,
     ) -> Lock:
+        refuse_generators(on_lost=on_lost)
         return Lock(self, key, ttl, wait, holder, on_lost)
 
     async def close(self) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Concatenate, ParamSpec, Self, TypeVar
 
 from . import _fork
+from ._core import unchecked
 from ._core.arguments import Data, Range, Seconds
 from ._core.callbacks import refuse_async
 from ._core.caller import Caller, OnAttempt
@@ -249,6 +250,9 @@ class Client:
         must have no other effects. That includes a run that raises an exception after reads from
         several moments. It does not run again after any other exception. Give an
         `OutcomeUnknownError` to `settle`.
+
+        A read through the client raises `RuntimeError` in the function, unless it is stale or in
+        `with transaction.unchecked():`.
         """
         _refuse_async(function=function)
 
@@ -273,6 +277,7 @@ class Client:
 
         `reverse` yields the same range from its last key. `limit` ends it after so many keys.
         """
+        unchecked.check(self._caller, "scan", "scan", stale)
         scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
         return _entries(scan)
 

@@ -25,7 +25,10 @@ class Outcome:
 
     written: bool
     version: int = 0
-    """The version that the write created. 0 if it wrote nothing, or is a transaction."""
+    """The version that the write created, or 0 if it wrote nothing.
+
+    A transaction has no version. It reports a 0 that `if_version` refuses.
+    """
     actual_version: int | None = None
     """If a condition failed: the version of the key, or 0 if it is absent."""
     failed_key: bytes | None = None

@@ -10,6 +10,7 @@ from ..errors import (
     TimedOutError,
     UnreachableError,
 )
+from . import unchecked
 from .arguments import (
     format_seconds,
     quoted,
@@ -160,7 +161,8 @@ class Acquisition:
 
     async def _poll(self) -> bool:
         await self._pause()
-        holder = await self._operations.get_entry(self._key, timeout=self._call_timeout())
+        with unchecked.allowed():
+            holder = await self._operations.get_entry(self._key, timeout=self._call_timeout())
         self._outage = None
         if holder and held_value(holder) == self._value:
             return await self._give_back(holder.version)

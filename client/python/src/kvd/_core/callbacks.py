@@ -4,10 +4,20 @@ import inspect
 import logging
 from collections.abc import Callable
 
+from . import unchecked
+
 log = logging.getLogger("kvd")
 
 
+def refuse_generators(**callbacks: object) -> None:
+    for name, callback in callbacks.items():
+        if inspect.isgeneratorfunction(callback) or inspect.isasyncgenfunction(callback):
+            raise TypeError(f"{name} is a generator, whose body would not run; remove its yield")
+
+
 def refuse_async(advice: str, **callbacks: object) -> None:
+    """Also refuses generators."""
+    refuse_generators(**callbacks)
     for name, callback in callbacks.items():
         if inspect.iscoroutinefunction(callback):
             raise TypeError(f"{name} is async; {advice}")
@@ -15,8 +25,9 @@ def refuse_async(advice: str, **callbacks: object) -> None:
 
 async def call(callback: Callable[..., object], *arguments: object) -> None:
     """Awaits an async callback, but not a task that a plain one has started."""
-    if inspect.iscoroutine(result := callback(*arguments)):
-        await result
+    with unchecked.allowed():
+        if inspect.iscoroutine(result := callback(*arguments)):
+            await result
 
 
 async def tell(callback: Callable[..., object], *arguments: object) -> None:

@@ -4,11 +4,10 @@ import asyncio
 import contextlib
 import threading
 import weakref
-from typing import Any
 
 from .lease import Lease
-
-_Holder = threading.Thread | asyncio.Task[Any]
+from .unchecked import Worker as _Holder
+from .unchecked import current_worker as _current
 
 
 class Holders:
@@ -54,13 +53,6 @@ class Holders:
         """The caller's lease. A caller that has given that up asks about the latest."""
         own = self._lease_of(_current())
         return self.latest if own and own.is_given_up else own
-
-
-def _current() -> _Holder:
-    with contextlib.suppress(RuntimeError):  # No event loop runs.
-        if task := asyncio.current_task():
-            return task
-    return threading.current_thread()
 
 
 def _has_ended(holder: _Holder | None) -> bool:

@@ -103,7 +103,7 @@ class Lease:
         self.is_released = True
         self._ended.set()
         try:
-            return await self._delete()
+            return await self._caller.runtime.shield(self._delete())
         finally:
             self.freed.set()
 

@@ -10,13 +10,14 @@ from ..results import Entry, Update
 from .arguments import Data, quoted, to_bytes
 from .callbacks import log, tell
 from .caller import Caller
+from .key_dict import KeyDict
 from .runtime import now
 from .status import is_outage
 from .table import Table
 from .watch import Session, log_error, watch_request
 
 OnChange = Callable[[bytes, bytes | None], object]
-OnUpdate = Callable[[dict[bytes, bytes | None]], object]
+OnUpdate = Callable[[dict[Any, bytes | None]], object]
 OnError = Callable[[Error], object]
 
 
@@ -64,15 +65,15 @@ class BaseMirror(Mapping[Any, bytes]):
         with self._mutex:
             return self._opened().count()
 
-    def items(self) -> ItemsView[bytes, bytes]:
+    def items(self) -> ItemsView[Any, bytes]:
         return self.copy().items()
 
     def values(self) -> ValuesView[bytes]:
         return self.copy().values()
 
-    def copy(self) -> dict[bytes, bytes]:
+    def copy(self) -> dict[Any, bytes]:
         """All keys at one moment, in key order. It raises if one `has_parts`; use `entries`."""
-        return {entry.key: entry.value for entry in self.entries()}
+        return KeyDict((entry.key, entry.value) for entry in self.entries())
 
     def entries(self) -> list[Entry]:
         """Like `copy`, with the versions and the times left."""
@@ -169,4 +170,4 @@ class BaseMirror(Mapping[Any, bytes]):
                 if not self._is_closed():
                     await tell(self._on_change, key, value)
         if self._on_update and differences and not self._is_closed():
-            await tell(self._on_update, differences)
+            await tell(self._on_update, KeyDict(differences))

@@ -6,12 +6,12 @@ from typing import Any, Unpack
 from ..errors import Error, OutcomeUnknownError
 from ..results import Entry, Outcome, Page, Settlement
 from ..v1 import kv_pb2 as pb
-from . import commit, readiness, writes
+from . import commit, readiness, unchecked, writes
 from .arguments import Data, Seconds, to_amount, to_deleted_prefix, to_key, to_keys, to_value
 from .caller import Caller
 from .reader import read_request
 from .scan import Scan, entry_of
-from .writes import Conditions, Item, PutTerms, TouchTerms, names_its_terms
+from .writes import NO_VERSION, Conditions, Item, PutTerms, TouchTerms, names_its_terms
 
 _AT_ONCE = 500  # Of the operations of a call for many keys.
 
@@ -27,6 +27,7 @@ class Operations:
 
         With `stale`, any replica answers from what it has, even without a majority.
         """
+        unchecked.check(self._caller, "get", "get", stale)
         found = await self._caller.read("get", _get(to_key(key), stale), timeout)
         return found.value if found.found else None
 
@@ -34,6 +35,7 @@ class Operations:
         self, key: Data, *, stale: bool = False, timeout: Seconds | None = None
     ) -> Entry | None:
         """Like `get`, with the version and the time left."""
+        unchecked.check(self._caller, "get_entry", "get", stale)
         key = to_key(key)
         found = await self._caller.read("get", _get(key, stale, accepts_parts=True), timeout)
         return entry_of(key, found) if found.found else None
@@ -42,6 +44,7 @@ class Operations:
         self, key: Data, *, stale: bool = False, timeout: Seconds | None = None
     ) -> bool:
         """Like `get`, but does not transfer the value."""
+        unchecked.check(self._caller, "exists", "get", stale)
         request = _get(to_key(key), stale)
         request.omit_value = True
         return bool((await self._caller.read("get", request, timeout)).found)
@@ -140,8 +143,9 @@ class Operations:
         request = pb.TransactRequest(items=writes.item_messages("transaction", items))
         response = await self._caller.write("transact", request, timeout, request_id)
         if response.range_failed:
-            return Outcome(False, failed_key=response.failed_key, range_failed=True)
-        return Outcome(response.written, 0, _actual_version(response), response.failed_key or None)
+            return Outcome(False, NO_VERSION, failed_key=response.failed_key, range_failed=True)
+        failed_key = response.failed_key or None
+        return Outcome(response.written, NO_VERSION, _actual_version(response), failed_key)
 
     async def settle(
         self, error: OutcomeUnknownError, *, timeout: Seconds | None = None
@@ -156,6 +160,7 @@ class Operations:
         self, keys: Iterable[Data], *, timeout: Seconds | None = None
     ) -> list[Entry | None]:
         """Returns up to 1000 keys as they were at one moment, in the order of `keys`."""
+        unchecked.check(self._caller, "read", "get_many")
         wanted = to_keys(keys)
         distinct = list(dict.fromkeys(wanted))
         if not distinct:
@@ -169,6 +174,7 @@ class Operations:
         self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
     ) -> list[bytes | None]:
         """Gets any number of keys, in their order. Each is read at its own moment."""
+        unchecked.check(self._caller, "get_many", "get_many", stale)
         requests = [("get", _get(key, stale)) for key in to_keys(keys)]
         answers = await self._each(self._caller.read, requests, timeout)
         return [found.value if found.found else None for found in answers]
@@ -177,6 +183,7 @@ class Operations:
         self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
     ) -> list[Entry | None]:
         """Like `get_many`, with the versions and the times left."""
+        unchecked.check(self._caller, "get_entries", "get_many", stale)
         wanted = to_keys(keys)
         requests = [("get", _get(key, stale, accepts_parts=True)) for key in wanted]
         answers = zip(wanted, await self._each(self._caller.read, requests, timeout), strict=True)
@@ -232,6 +239,7 @@ class Operations:
 
         `cursor` is that of the previous page, which had the same range and direction.
         """
+        unchecked.check(self._caller, "scan_page", "scan", stale)
         scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
         return await scan.collect(cursor)
 
@@ -239,6 +247,7 @@ class Operations:
         self, prefix: Data = b"", *, stale: bool = False, timeout: Seconds | None = None
     ) -> int:
         """Counts the keys of a prefix. The timeout is for each page."""
+        unchecked.check(self._caller, "count", "scan", stale)
         return await Scan(self._caller, prefix, b"", b"", False, stale, timeout).count()
 
     async def wait_ready(self, timeout: Seconds | None = None) -> None:

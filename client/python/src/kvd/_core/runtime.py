@@ -147,5 +147,8 @@ class Runtime(Protocol):
     def spawn(self, steps: Steps[None]) -> None:
         """Runs a coroutine in the background."""
 
+    async def shield(self, steps: Steps[T]) -> T:
+        """Runs a coroutine to its end. A cancelled caller waits for that, but only briefly."""
+
     async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
         """Runs coroutines concurrently, and returns their results in order."""

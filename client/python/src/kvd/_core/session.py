@@ -61,11 +61,14 @@ class BaseSession:
     async def _close(self) -> None:
         self._closed.set()
         if self._process == os.getpid():
-            for end in self._ends.copy():
-                await end.wait(2 * self._patience())
+            await self._caller.runtime.shield(self._wait_for_deletions())
         if self._errors:
             error, self._errors = self._errors[0], []
             raise error
+
+    async def _wait_for_deletions(self) -> None:
+        for end in self._ends.copy():
+            await end.wait(2 * self._patience())
 
     async def _exit(self) -> None:
         try:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from ..errors import Error, OutcomeUnknownError, TimedOutError
 from ..v1 import kv_pb2 as pb
+from . import unchecked
 from .operations import Operations
 from .reader import LEAST_TIME
 from .request_ids import RequestId
@@ -92,7 +93,10 @@ class SessionWriter:
                 raise
         keys = list(self.keys.values_after(batch.changes))  # The id is forgotten, or refused.
         try:
-            entries = await self._operations.read(keys, timeout=max(deadline - now(), LEAST_TIME))
+            with unchecked.allowed():
+                entries = await self._operations.read(
+                    keys, timeout=max(deadline - now(), LEAST_TIME)
+                )
         except Error as error:
             if is_outage(error):
                 raise

@@ -69,4 +69,5 @@ class BaseSnapshot:
         if owner == os.getpid():
             with contextlib.suppress(Error, ValueError):  # It also expires by itself.
                 request = pb.SnapshotRequest(release=self._token)
-                await self._caller.read("snapshot", request, min(self._timeout, _RELEASE_WITHIN))
+                timeout = min(self._timeout, _RELEASE_WITHIN)
+                await self._caller.runtime.shield(self._caller.read("snapshot", request, timeout))

@@ -1,6 +1,7 @@
 """Runs a function that reads and writes keys, until it commits without a conflict."""
 
 import contextlib
+import inspect
 import itertools
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -9,6 +10,7 @@ from typing import Self, TypeVar
 
 from ..errors import Error, LockLostError, RefusedError, TimedOutError
 from ..results import Entry
+from . import unchecked
 from .arguments import (
     Data,
     Range,
@@ -51,7 +53,7 @@ class BaseTransaction:
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
         self._workspace = Workspace()
-        self._error: Error | None = None
+        self._error: Exception | None = None
         self._has_ended = False
 
     def put(
@@ -83,6 +85,14 @@ class BaseTransaction:
         guards, (key, value) = self._running().guards, lock._condition()
         if guards.setdefault(key, value) != value:  # Of two holders, one has lost the lock.
             guards[key] = NO_HOLDER
+
+    def unchecked(self) -> contextlib.AbstractContextManager[None]:
+        """In `with transaction.unchecked():` the function may read through the client.
+
+        Such reads do not see the run's writes, and a change of their keys is not a conflict.
+        """
+        self._running()
+        return unchecked.allowed()
 
     async def _get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
         workspace, wanted = self._running(), to_keys(keys)
@@ -143,9 +153,17 @@ class BaseTransaction:
 
     async def _call(self, function: Callable[[Self], Awaitable[T]]) -> T:
         try:
-            return await function(self)
+            with unchecked.refused(
+                self._reader.caller, inspect.currentframe(), self._forbid_commit
+            ):
+                result = await function(self)
         finally:
             self._has_ended = True
+        _refuse_unfinished(result, self)
+        return result
+
+    def _forbid_commit(self, error: Exception) -> None:
+        self._error = error
 
     def _prepare(self, result: object) -> Commit | None:
         if self._error:
@@ -182,7 +200,7 @@ class BaseTransaction:
 
     async def _fail(self, error: Exception) -> _Conflict:
         """Raises the error, unless it may come from a state that never existed."""
-        if error is self._error and is_outage(self._error):
+        if error is self._error and isinstance(error, Error) and is_outage(error):
             await self._release()
             raise error
         try:
@@ -229,6 +247,32 @@ class BaseTransaction:
             for key, found in (await self._reader.peek(list(guards))).items():
                 if found.value != guards[key]:
                     raise _lock_lost(key)
+
+
+def _refuse_unfinished(result: object, run: BaseTransaction) -> None:
+    """Raises if the result is code that holds the transaction, as it would miss the commit."""
+    if not _holds(result, run):
+        return
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError(
+            "the transaction function has returned a coroutine, which has not run; not written; "
+            "await it in an async function, and give that to kvd.aio.Client"
+        )
+    raise TypeError(
+        "the transaction function has returned a generator, which has not run; not written; "
+        "return a list instead"
+    )
+
+
+def _holds(code: object, run: BaseTransaction) -> bool:
+    if inspect.isgenerator(code):
+        frame = code.gi_frame
+    elif inspect.isasyncgen(code):
+        frame = code.ag_frame
+    else:
+        frame = code.cr_frame if inspect.iscoroutine(code) else None
+    return frame is not None and any(each is run for each in frame.f_locals.values())
 
 
 def _lock_lost(key: bytes) -> LockLostError:

@@ -9,6 +9,7 @@ from .arguments import MAX_VALUE_BYTES, quoted
 from .reader import Found
 from .writes import (
     MAX_ITEMS,
+    NO_VERSION,
     Check,
     Conditions,
     Delete,
@@ -78,7 +79,7 @@ class Workspace:
         for key in filter(contains, [*self._values, *self._increments]):
             found.pop(key, None)
             if (value := self.get(key)) is not None:
-                found[key] = Entry(key, value, 0)
+                found[key] = Entry(key, value, NO_VERSION)
         return [found[key] for key in sorted(found)]
 
     def write(self, key: bytes, value: bytes | None, terms: PutTerms) -> None:
@@ -109,7 +110,7 @@ class Workspace:
         return next((values for contains, values in self._scans if contains(key)), None)
 
     def _item(self, key: bytes) -> Item:
-        conditions: Conditions = {"if_version": self.versions.get(key)}
+        conditions: Conditions = {"if_version": self.versions[key]} if key in self.versions else {}
         if key in self.guards:
             conditions["if_value"] = self.guards[key]
         if key in self._increments:

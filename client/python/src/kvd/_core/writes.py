@@ -16,14 +16,28 @@ MAX_ITEMS = 1000
 MAX_RANGES = 16
 
 
-class Conditions(TypedDict, total=False):
-    """A write is applied only if all its conditions hold."""
+class _NoVersion(int):
+    """The 0 that a transaction reports as its version. As a condition it would mean "absent"."""
 
-    if_version: int | None
+
+NO_VERSION = _NoVersion()
+
+_INSTEAD_OF_NONE = {
+    "if_version": 'a version, or 0 for "absent"',
+    "if_value": 'a value, or if_version=0 for "absent"',
+    "if_exists": 'True, or False for "absent"',
+    "if_end": '"none", "set", "before" or "after"',
+}
+
+
+class Conditions(TypedDict, total=False):
+    """A write is applied only if all its conditions hold. None is not a condition, but an error."""
+
+    if_version: int
     """The key has this version. 0: it is absent."""
-    if_value: Data | None
+    if_value: Data
     """The key exists and has this value."""
-    if_exists: bool | None
+    if_exists: bool
     """True: the key exists. False: it is absent."""
 
 
@@ -46,7 +60,7 @@ class PutTerms(_Expiry, total=False):
 class TouchTerms(_Expiry, total=False):
     """The conditions and the expiry of a touch."""
 
-    if_end: Literal["none", "set", "before", "after"] | None
+    if_end: Literal["none", "set", "before", "after"]
     """The key has no expiry time, has one, or has one before or after the new one."""
 
 
@@ -55,8 +69,9 @@ def names_its_terms(function: Function) -> Function:
     signature = inspect.signature(function)
     *parameters, terms = signature.parameters.values()
     for name, kind in get_args(terms.annotation)[0].__annotations__.items():
+        default = ... if name in _INSTEAD_OF_NONE else None
         parameters.append(
-            inspect.Parameter(name, terms.KEYWORD_ONLY, default=None, annotation=kind)
+            inspect.Parameter(name, terms.KEYWORD_ONLY, default=default, annotation=kind)
         )
     vars(function)["__signature__"] = signature.replace(parameters=parameters)
     return function
@@ -112,8 +127,6 @@ class Check(Item):
 
     @names_its_terms
     def __init__(self, key: Data, **conditions: Unpack[Conditions]) -> None:
-        if all(condition is None for condition in conditions.values()):
-            raise ValueError("the check has no condition; give it one at least")
         super().__init__("check", key, conditions)
 
 
@@ -168,7 +181,8 @@ def _is_plain(terms: Mapping[str, Any]) -> bool:
 
 
 def _make(kind: Any, key: bytes, terms: Mapping[str, Any], **fields: Any) -> Any:
-    if terms.get("if_version") is not None:
+    if "if_version" in terms:
+        _refuse_none("if_version", terms["if_version"])
         fields["if_version"] = _version(terms["if_version"])
     return kind(key=key, **fields)
 
@@ -178,6 +192,7 @@ def _key_write(action: str, terms: Mapping[str, Any], fields: Mapping[str, Any])
     for name, given in terms.items():
         if name not in _TERMS:
             raise TypeError(f"unexpected keyword argument {name!r}")
+        _refuse_none(name, given)
         if given is None or (name == "keep_ttl" and given is False):
             continue
         if name not in _TERMS_OF[action].__optional_keys__:
@@ -186,7 +201,17 @@ def _key_write(action: str, terms: Mapping[str, Any], fields: Mapping[str, Any])
         (write[action] if name == "if_end" else write)[field] = convert(given)
     if sum("ttl" in field or "expires" in field for field in write) > 1:
         raise ValueError("give only one of ttl, expires_at, keep_ttl and ttl_if_new")
+    if action == "check" and len(write) == 1:
+        raise ValueError("the check has no condition; give it one at least")
     return pb.KeyWrite(**write)
+
+
+def _refuse_none(term: str, given: object) -> None:
+    if given is None and term in _INSTEAD_OF_NONE:
+        raise TypeError(
+            f"the condition {term} is None; give {_INSTEAD_OF_NONE[term]}, "
+            f"or leave {term} out to write without it"
+        )
 
 
 def _misplaced(action: str, term: str) -> str:
@@ -198,6 +223,11 @@ def _misplaced(action: str, term: str) -> str:
 
 
 def _version(given: int) -> int:
+    if isinstance(given, _NoVersion):
+        raise ValueError(
+            "if_version comes from a transaction, which returns no version; "
+            'read the version with get_entry, or give 0 for "absent"'
+        )
     return to_integer(given, "if_version", 0, 2**64 - 1)
 
 
