@@ -19,6 +19,7 @@ import { TransactCall } from "./transact";
 import type { Transaction } from "./transaction";
 import type * as api from "./types";
 import type { Bytes, CallOptions, Entry, ReadOptions } from "./types";
+import { checkRead } from "./unchecked";
 import { type WatchOptions, type WatchUpdate, watch } from "./watch";
 
 /**
@@ -49,32 +50,38 @@ export class Client {
   }
 
   async get(key: Bytes, options: ReadOptions = {}): Promise<Buffer | undefined> {
+    checkRead(this.#engine, "get", "get", options);
     return (await this.#run(operations.get(key, options), options))?.value;
   }
 
   /** The value, decoded as UTF-8. */
   async getText(key: Bytes, options: ReadOptions = {}): Promise<string | undefined> {
+    checkRead(this.#engine, "getText", "getText", options);
     return (await this.get(key, options))?.toString();
   }
 
   /** The value with its version and expiry time. */
   async getEntry(key: Bytes, options: ReadOptions = {}): Promise<Entry | undefined> {
+    checkRead(this.#engine, "getEntry", "get", options);
     return this.#run(operations.get(key, options, { acceptsParts: true }), options);
   }
 
   /** Does not transfer the value. */
   async exists(key: Bytes, options: ReadOptions = {}): Promise<boolean> {
+    checkRead(this.#engine, "exists", "get", options);
     const head = operations.get(key, options, { omitValue: true });
     return (await this.#run(head, options)) !== undefined;
   }
 
   /** Any number of keys, each at its own moment. The result has the order of `keys`. */
   async getMany(keys: readonly Bytes[], options: ReadOptions = {}): Promise<(Entry | undefined)[]> {
+    checkRead(this.#engine, "getMany", "getMany", options);
     return eachOf(toKeys(keys), (key) => this.getEntry(key, options));
   }
 
   /** Up to 1000 distinct keys as they were at one moment. The result has the order of `keys`. */
   async read(keys: readonly Bytes[], options: CallOptions = {}): Promise<(Entry | undefined)[]> {
+    checkRead(this.#engine, "read", "getMany");
     checkOptions("an atomic read", options, CALL);
     const [asked, budget] = [toKeys(keys), this.#engine.budget(options)];
     if (asked.length === 0) return [];
@@ -115,7 +122,7 @@ export class Client {
   increment(
     key: Bytes,
     by?: bigint | number,
-    options?: api.WriteOptions & { [name in keyof api.Conditions]?: undefined },
+    options?: api.WriteOptions & { [name in keyof api.Conditions]?: never },
   ): Promise<api.Incremented>;
   increment(
     key: Bytes,
@@ -149,6 +156,9 @@ export class Client {
    * Runs `body`, commits its writes if nothing that it read has changed, and returns its result.
    * After a conflict `body` runs again, so it must have no other effects. Its error ends the call,
    * unless it has read keys at several moments and one of them has changed.
+   *
+   * Read through `tx`, because the commit does not check a read through the client. Before the
+   * first `await`, such a read fails the run, unless it is stale or within `tx.unchecked`.
    */
   transact<T>(body: (tx: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T>;
   async transact(
@@ -179,20 +189,24 @@ export class Client {
 
   /** The entries of a range in key order. To see them at one moment, use snapshot(). */
   scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
+    checkRead(this.#engine, "scan", "scan", options);
     return scanEntries(this.#engine, withCopiedBytes(options));
   }
 
   /** As scan(), without transferring the values. */
   keys(options: ScanOptions = {}): AsyncGenerator<Buffer, void> {
+    checkRead(this.#engine, "keys", "scan", options);
     return scanKeys(this.#engine, withCopiedBytes(options));
   }
 
   /** The next `limit` entries of a range, and a cursor from which any process can go on. */
   scanPage(options: PageOptions): Promise<Page> {
+    checkRead(this.#engine, "scanPage", "scan", options);
     return scanPage(this.#engine, options);
   }
 
   async count(options: ScanOptions = {}): Promise<number> {
+    checkRead(this.#engine, "count", "scan", options);
     return countKeys(this.#engine, options);
   }
 

@@ -1,5 +1,6 @@
 // Checks the caller's arguments. JavaScript callers have no compiler that would do so.
 
+import { types } from "node:util";
 import { RefusedError, quote } from "./errors";
 import type { KeyRange } from "./generated/kvd/v1/kv";
 import type { Range } from "./types";
@@ -9,6 +10,13 @@ export const MAX_KEY_BYTES = 4096;
 export const MAX_VALUE_BYTES = 4 << 20;
 export const CALL = ["timeout", "signal"];
 export const RANGE = ["prefix", "start", "end"];
+
+const INSTEAD_OF_UNDEFINED = new Map([
+  ["ifVersion", 'a version, or 0n for "absent"'],
+  ["ifValue", 'a value, or ifVersion: 0n for "absent"'],
+  ["ifExists", 'true, or false for "absent"'],
+  ["ifEnd", "none, set, before or after"],
+]);
 
 /** Stands for a key in a Map. Names sort as their keys do. */
 export const nameOf = (key: Buffer): string => key.toString("latin1");
@@ -137,14 +145,26 @@ export const toAmount = (value: unknown): bigint => toInteger("the amount", valu
 
 export function checkFunction(what: string, value: unknown): void {
   if (typeof value !== "function") throw wrongType(what, value, "a function");
+  if (types.isGeneratorFunction(value)) {
+    throw new TypeError(
+      `${what} is a generator, whose body would not run; give a plain or async function`,
+    );
+  }
 }
 
-/** Refuses unknown options, because a misspelt condition would make a write unconditional. */
+/** Refuses unknown options and empty conditions, which would make a write unconditional. */
 export function checkOptions(what: string, options: unknown, known: readonly string[]): void {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     throw wrongType(`the argument with the options of ${what}`, options, "an object");
   }
   for (const [name, value] of Object.entries(options)) {
+    const instead = INSTEAD_OF_UNDEFINED.get(name);
+    if (instead && (value === undefined || value === null) && known.includes(name)) {
+      throw new TypeError(
+        `the condition ${name} of ${what} is ${value}; give ${instead}, ` +
+          `or leave ${name} out to write without it`,
+      );
+    }
     if (value === undefined) continue;
     if (!known.includes(name)) {
       throw new TypeError(`${what} takes no option ${quote(name)}; it takes ${known.join(", ")}`);

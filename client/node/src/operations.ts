@@ -274,7 +274,7 @@ function actionOf(item: api.Item): pb.KeyWrite {
     case "delete":
       return { delete: {} };
     case "check":
-      if ((item.ifVersion ?? item.ifValue ?? item.ifExists) !== undefined) return { check: {} };
+      if (CONDITIONS.some((name) => name in item)) return { check: {} };
       throw new TypeError("the check has no condition; give it one at least");
     default:
       throw new TypeError("an item has no action; give put, delete, increment, touch or check");

@@ -67,7 +67,7 @@ export class TransactCall<T> {
     const tx = new Transaction(reads, new RangeSet(this.engine, this.budget));
     let result;
     try {
-      result = await tx.run(this.body);
+      result = await tx.run(this.engine, this.body);
     } catch (error) {
       return this.#onFailure(tx, reads, error);
     }

@@ -1,8 +1,9 @@
 // What a transaction function works with: it collects reads, writes and required locks.
 
+import { types } from "node:util";
 import { RefusedError, quote } from "./errors";
 import type { KeyWrite, ScanRequest } from "./generated/kvd/v1/kv";
-import { EMPTY, MAX_VALUE_BYTES, RANGE, checkOptions, nameOf } from "./input";
+import { EMPTY, MAX_VALUE_BYTES, RANGE, checkFunction, checkOptions, nameOf } from "./input";
 import { toAmount, toBound, toKey, toKeys } from "./input";
 import { type Guard, Lock, guardFailed } from "./lock";
 import { type CheckedItem, EXPIRY, MAX_ITEMS, sizeOfAll, toItem } from "./operations";
@@ -10,6 +11,7 @@ import { type RangeSet, contains } from "./range-set";
 import type { ReadSet } from "./read-set";
 import { type ScanOptions, WANT_KEYS, WANT_VALUES, requestOf, toLimit } from "./scan";
 import type { Bytes, Entry, Expiry, Item, Range } from "./types";
+import { allowingReads, refusingReads } from "./unchecked";
 
 export type TransactionScanOptions = Range & Pick<ScanOptions, "limit" | "reverse">;
 
@@ -102,6 +104,16 @@ export class Transaction {
     this.guards.set(nameOf(guard.key), guard);
   }
 
+  /**
+   * Calls `read`, in which the function may read through the client, and returns its result. Such
+   * reads do not see the run's writes, and a change of their keys is not a conflict.
+   */
+  unchecked<T>(read: () => T): T {
+    this.#checkRunning();
+    checkFunction("the argument of unchecked", read);
+    return allowingReads(read);
+  }
+
   /** Drops the writes of this run so far. */
   discard(): void {
     this.#checkRunning();
@@ -109,10 +121,17 @@ export class Transaction {
   }
 
   /** @internal A failed read fails the run, even if the function has caught its error. */
-  async run<T>(body: (tx: Transaction) => T | Promise<T>): Promise<T> {
+  async run<T>(engine: object, body: (tx: Transaction) => T | Promise<T>): Promise<T> {
     let result;
     try {
-      result = await body(this);
+      const returned = refusingReads(engine, this.#reads.errors, () => body(this));
+      if (types.isGeneratorObject(returned)) {
+        throw new TypeError(
+          "the transaction function has returned a generator, which has not run; not written; " +
+            "do its work in a plain or async function",
+        );
+      }
+      result = await returned;
     } finally {
       this.#isOver = true;
       await this.#reads.finish();

@@ -20,12 +20,12 @@ export interface RepeatOptions extends CallOptions {
   requestId?: string | undefined;
 }
 
-/** A write is applied only if all of its conditions hold. */
+/** A write is applied only if all of its conditions hold. One that is undefined is an error. */
 export interface Conditions {
   /** The key has this version. 0n: it is absent. */
-  ifVersion?: bigint | undefined;
-  ifValue?: Bytes | undefined;
-  ifExists?: boolean | undefined;
+  ifVersion?: bigint;
+  ifValue?: Bytes;
+  ifExists?: boolean;
 }
 
 /** Set one at most. Without any, a put removes the expiry time, and an increment keeps it. */
@@ -40,7 +40,7 @@ export interface Expiry {
 
 export interface TouchTerms extends Conditions, Pick<Expiry, "ttl" | "expiresAt"> {
   /** The key has no expiry time, has one, or has one before or after the new one. */
-  ifEnd?: "none" | "set" | "before" | "after" | undefined;
+  ifEnd?: "none" | "set" | "before" | "after";
 }
 
 export interface WriteOptions extends RepeatOptions, Conditions, Expiry {}

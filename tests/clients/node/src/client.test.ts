@@ -90,7 +90,7 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
       [client.put("bad", "v", { ttl: NaN }), /^RangeError: the TTL is NaN/],
       [client.put("bad", "v", { ttl: 1, keepTtl: true }), /^TypeError.*one expiry/],
       [client.put("bad", "v", { ifVersion: -1n }), /^RangeError: ifVersion is -1/],
-      [client.put("bad", "v", { ifVersion: null as never }), /^TypeError.*type null/],
+      [client.put("bad", "v", { ifVersion: null as never }), /^TypeError.*is null/],
       [client.put("bad", "v", { requestId: "7" }), /^TypeError: "7" is not a request id/],
       [client.put("bad", undefined as never), /^TypeError: the value has the type undefined/],
       [client.put("bad\ud800", "v"), /^TypeError: the key has a lone surrogate/],

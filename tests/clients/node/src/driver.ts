@@ -100,10 +100,10 @@ function limits(request: Request, call: Call): kvd.CallOptions {
 
 function terms(request: Request) {
   return {
-    ifVersion: request.if_version === undefined ? undefined : BigInt(request.if_version),
-    ifValue: maybeBytes(request.if_value),
-    ifExists: request.if_exists,
-    ifEnd: request.if_end,
+    ...(request.if_version !== undefined && { ifVersion: BigInt(request.if_version) }),
+    ...(request.if_value !== undefined && { ifValue: maybeBytes(request.if_value) }),
+    ...(request.if_exists !== undefined && { ifExists: request.if_exists }),
+    ...(request.if_end !== undefined && { ifEnd: request.if_end }),
     ttl: request.ttl_ms,
     expiresAt: request.expires_at_ms,
     keepTtl: request.keep_ttl,
