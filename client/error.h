@@ -34,6 +34,7 @@ std::ostream& operator<<(std::ostream& out, ErrorKind kind);
 // Keys of Error::metadata that are present if no endpoint answered, and one failed for this cause.
 inline constexpr char kConnectionRefused[] = "connection_refused";
 inline constexpr char kCertificateExpired[] = "certificate_expired";
+inline constexpr char kNoTls[] = "no_tls";  // The client uses TLS, and the node does not.
 
 struct UnsettledCommit;
 

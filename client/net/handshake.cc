@@ -24,6 +24,7 @@ struct Free {
 };
 
 constexpr char kClosed[] = "connected, but it closes the connection: not kvd, or just stopping";
+constexpr char kPlaintext[] = "does not speak TLS; leave out --cacert, --cert and --key";
 constexpr char kExpired[] = "has a certificate that has expired";
 constexpr char kHttp[] =
     "speaks HTTP, like http_listen; clients use the address of a node, by default port 7400";
@@ -110,10 +111,7 @@ class Trial {
     }
     if (error == X509_V_ERR_CERT_HAS_EXPIRED) return {kExpired};
     if (error != X509_V_OK) return {"has a certificate that the CA given (--cacert) did not sign"};
-    if (!SpeaksTls()) {
-      return {ERR_peek_error() != 0 ? "does not speak TLS; leave out --cacert, --cert and --key"
-                                    : kClosed};
-    }
+    if (!SpeaksTls()) return {ERR_peek_error() != 0 ? kPlaintext : kClosed};
     if (!pair_fits_) {
       return {.why =
                   "wants a client certificate, and the key given (--key) is of another one than "
@@ -223,6 +221,7 @@ Error NobodyAnswered(std::string whys, bool not_authenticated) {
   if (whys.find(link_failure::kRefused) != std::string::npos)
     error.metadata[kConnectionRefused] = "true";
   if (whys.find(kExpired) != std::string::npos) error.metadata[kCertificateExpired] = "true";
+  if (whys.find(kPlaintext) != std::string::npos) error.metadata[kNoTls] = "true";
   return error;
 }
 

@@ -145,8 +145,8 @@ std::string FailureJson(const Failure& failure) {
   error["message"] = Visible(failure.message);
   error["exit_code"] = static_cast<int>(failure.exit_code);
   for (const auto& [field, value] : failure.metadata) {
-    const bool is_cause =
-        field == client::kConnectionRefused || field == client::kCertificateExpired;
+    const bool is_cause = field == client::kConnectionRefused ||
+                          field == client::kCertificateExpired || field == client::kNoTls;
     if (is_cause || error.contains(field)) continue;  // The message names the cause.
     const auto number = config::ParseNumber(value);
     if (IsNumeric(field) && number.ok()) {

@@ -186,8 +186,7 @@ std::string Session::AdviceFor(const Failure& failure) const {
   if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) {
     return std::string(kShellStays);
   }
-  if (!settings_.tls_context.empty() &&
-      failure.message.find("leave out --cacert") != std::string::npos) {
+  if (!settings_.tls_context.empty() && failure.metadata.contains(client::kNoTls)) {
     return fmt::format(
         ". The context {0} has such files; if its cluster has no TLS, run kvctl context rm {0}, "
         "and add it again",
