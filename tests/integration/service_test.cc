@@ -70,7 +70,7 @@ TEST_F(ServiceTest, DoesNotWaitForTheStartOfANodeThatIsToStop) {
   EXPECT_EQ(once->Wait(kTimeout), 0);
 
   // A start that takes as long as it likes: this file is read when somebody writes to it.
-  ASSERT_EQ(mkfifo((cluster_.data_dir(1) / "TOPOLOGY").c_str(), 0600), 0);
+  ASSERT_EQ(mkfifo((cluster_.data_dir(1) / "OUTVOTED").c_str(), 0600), 0);
   const auto node = Serve(1);
   EXPECT_THAT(socket_.NextWith("STATUS=reading the log"), HasSubstr("EXTEND_TIMEOUT_USEC="));
   node->Signal(SIGTERM);
