@@ -171,7 +171,7 @@ TEST(FoundingRecoveryTest, TopologyThatCannotBeReadIsAnObstacle) {
   FoundingWorld world(3);
   Founding n3(world.options("n3"));
   n3.OnHelloAnswer("n1", {.envelope = {}, .from = CardOf(1), .bound = {}, .topology = "nonsense"});
-  EXPECT_THAT(n3.WaitingFor(), HasSubstr("n1 sent a topology that cannot be read: topology "
+  EXPECT_THAT(n3.WaitingFor(), HasSubstr("n1 sent a topology that cannot be used: topology "
                                          "record: checksum mismatch"));
 }
 
