@@ -17,6 +17,7 @@ CASES = (
      "server/security/c.cc"),
     ("lua", "lua_pushnil(lua);", "server/resp/commands/keys.cc", "server/resp/scripts/s.cc"),
     ("yaml", "#include <yaml-cpp/yaml.h>", "server/daemon/main.cc", "config/parse.cc"),
+    ("iconv", "#include <iconv.h>", "client/formats/encoding.cc", "common/unicode/utf16.cc"),
     ("prometheus", "prometheus::MetricFamily f;", "server/rpc/m.cc", "server/observability/m.h"),
     ("a clock", "auto t = std::chrono::steady_clock::now();", "server/raft/raft.cc",
      "server/runtime/clock.cc"),
