@@ -2084,7 +2084,7 @@ func (x *TransactResponse) GetServed() *Served {
 
 type ReadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1000 distinct keys.
+	// 1 to 16,384 distinct keys. At most 1000 with `reserve`, or below feature level 11.
 	Keys [][]byte `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Return only the versions.
 	OmitValues bool `protobuf:"varint,2,opt,name=omit_values,json=omitValues,proto3" json:"omit_values,omitempty"`
@@ -2096,7 +2096,13 @@ type ReadRequest struct {
 	// queues. Without it, the read ends the reservation of its keys.
 	Reservation []byte `protobuf:"bytes,4,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// See "Parts" above.
-	AcceptsParts  bool `protobuf:"varint,5,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
+	AcceptsParts bool `protobuf:"varint,5,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
+	// If the values exceed 4 MiB, return those of the first keys, and ReadResponse.snapshot for the
+	// others. Ignored with `reserve`, and below feature level 11.
+	AcceptsPieces bool `protobuf:"varint,6,opt,name=accepts_pieces,json=acceptsPieces,proto3" json:"accepts_pieces,omitempty"`
+	// ReadResponse.snapshot of the first piece. `keys` are then those that have no value yet, and the
+	// response is the next piece. NOT_FOUND means that the snapshot is lost: start the read again.
+	Snapshot      []byte `protobuf:"bytes,7,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2166,14 +2172,31 @@ func (x *ReadRequest) GetAcceptsParts() bool {
 	return false
 }
 
+func (x *ReadRequest) GetAcceptsPieces() bool {
+	if x != nil {
+		return x.AcceptsPieces
+	}
+	return false
+}
+
+func (x *ReadRequest) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each key, in the order of the request. `served.hops` is unset.
+	// One for each key, in the order of the request. A piece has values only for the first keys, and
+	// for at least one. `served.hops` is unset.
 	Values []*GetResponse `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`
 	// Opaque. Empty: nothing is reserved.
 	Reservation []byte `protobuf:"bytes,2,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// The reservation has met other writers, so the next transaction on these keys should reserve too.
-	Contended     bool `protobuf:"varint,3,opt,name=contended,proto3" json:"contended,omitempty"`
+	Contended bool `protobuf:"varint,3,opt,name=contended,proto3" json:"contended,omitempty"`
+	// Set if further pieces follow. The node releases the snapshot with the last piece.
+	Snapshot      []byte `protobuf:"bytes,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2227,6 +2250,13 @@ func (x *ReadResponse) GetContended() bool {
 		return x.Contended
 	}
 	return false
+}
+
+func (x *ReadResponse) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
 }
 
 type CutRequest struct {
@@ -2319,13 +2349,19 @@ func (x *CutResponse) GetStates() []*CutResponse_State {
 	return nil
 }
 
-// Has one of its two fields.
+// Has one of `ranges`, `release` and `renew`.
 type SnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 16.
 	Ranges []*KeyRange `protobuf:"bytes,1,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	// The token of a snapshot that is no longer needed. It is no error if that is lost already.
-	Release       []byte `protobuf:"bytes,2,opt,name=release,proto3" json:"release,omitempty"`
+	Release []byte `protobuf:"bytes,2,opt,name=release,proto3" json:"release,omitempty"`
+	// With `ranges`: every replica keeps the state, so the snapshot survives a change of owners and
+	// the loss of a node. That costs a log entry in each partition. Ignored below feature level 11.
+	Replicated bool `protobuf:"varint,3,opt,name=replicated,proto3" json:"replicated,omitempty"`
+	// The token of a snapshot that is still needed. This counts as reading it, so it is kept for
+	// another minute. It is no error if it is lost already. Needs feature level 11.
+	Renew         []byte `protobuf:"bytes,4,opt,name=renew,proto3" json:"renew,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2374,9 +2410,23 @@ func (x *SnapshotRequest) GetRelease() []byte {
 	return nil
 }
 
+func (x *SnapshotRequest) GetReplicated() bool {
+	if x != nil {
+		return x.Replicated
+	}
+	return false
+}
+
+func (x *SnapshotRequest) GetRenew() []byte {
+	if x != nil {
+		return x.Renew
+	}
+	return nil
+}
+
 type SnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Opaque, for ScanRequest.snapshot. Empty after `release`.
+	// Opaque, for ScanRequest.snapshot. Empty after `release` and `renew`.
 	Token         []byte `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2440,11 +2490,14 @@ type ScanRequest struct {
 	// See "Parts" above.
 	AcceptsParts bool `protobuf:"varint,11,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	// Read from this snapshot. The range must lie within its ranges, and the scan may not be stale.
-	// NOT_FOUND means that the snapshot is lost: it was released, is a minute idle or ten minutes old
-	// (one on a full disk), or an owner has changed.
+	// NOT_FOUND means that the snapshot is lost: it was released, is a minute idle or a day old (a
+	// minute on a full disk), or no node has the state of one of its partitions any more.
 	Snapshot []byte `protobuf:"bytes,12,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	// Return ScanResponse.stamp. Not allowed with `partition` or WANT_COUNT.
-	WantStamp     bool `protobuf:"varint,13,opt,name=want_stamp,json=wantStamp,proto3" json:"want_stamp,omitempty"`
+	WantStamp bool `protobuf:"varint,13,opt,name=want_stamp,json=wantStamp,proto3" json:"want_stamp,omitempty"`
+	// The page shows the state that its keys had at one moment during the call, in all partitions.
+	// Ignored in a stale scan, and below feature level 11: see ScanResponse.atomic.
+	Atomic        bool `protobuf:"varint,14,opt,name=atomic,proto3" json:"atomic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2570,6 +2623,13 @@ func (x *ScanRequest) GetWantStamp() bool {
 	return false
 }
 
+func (x *ScanRequest) GetAtomic() bool {
+	if x != nil {
+		return x.Atomic
+	}
+	return false
+}
+
 type ScanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*ScanResponse_Entry  `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
@@ -2583,7 +2643,9 @@ type ScanResponse struct {
 	// next one begins.
 	Stamp []byte `protobuf:"bytes,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	// The page is of ScanRequest.snapshot.
-	OfSnapshot    bool `protobuf:"varint,6,opt,name=of_snapshot,json=ofSnapshot,proto3" json:"of_snapshot,omitempty"`
+	OfSnapshot bool `protobuf:"varint,6,opt,name=of_snapshot,json=ofSnapshot,proto3" json:"of_snapshot,omitempty"`
+	// The request was `atomic`, and the page shows one state.
+	Atomic        bool `protobuf:"varint,7,opt,name=atomic,proto3" json:"atomic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2656,6 +2718,13 @@ func (x *ScanResponse) GetStamp() []byte {
 func (x *ScanResponse) GetOfSnapshot() bool {
 	if x != nil {
 		return x.OfSnapshot
+	}
+	return false
+}
+
+func (x *ScanResponse) GetAtomic() bool {
+	if x != nil {
+		return x.Atomic
 	}
 	return false
 }
@@ -4703,18 +4772,21 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12!\n" +
 	"\frange_failed\x18\x05 \x01(\bR\vrangeFailed\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
-	"\x0f_actual_version\"\xa3\x01\n" +
+	"\x0f_actual_version\"\xe6\x01\n" +
 	"\vReadRequest\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x1f\n" +
 	"\vomit_values\x18\x02 \x01(\bR\n" +
 	"omitValues\x12\x18\n" +
 	"\areserve\x18\x03 \x01(\bR\areserve\x12 \n" +
 	"\vreservation\x18\x04 \x01(\fR\vreservation\x12#\n" +
-	"\raccepts_parts\x18\x05 \x01(\bR\facceptsParts\"\x81\x01\n" +
+	"\raccepts_parts\x18\x05 \x01(\bR\facceptsParts\x12%\n" +
+	"\x0eaccepts_pieces\x18\x06 \x01(\bR\racceptsPieces\x12\x1a\n" +
+	"\bsnapshot\x18\a \x01(\fR\bsnapshot\"\x9d\x01\n" +
 	"\fReadResponse\x121\n" +
 	"\x06values\x18\x01 \x03(\v2\x19.kvd.goclient.GetResponseR\x06values\x12 \n" +
 	"\vreservation\x18\x02 \x01(\fR\vreservation\x12\x1c\n" +
-	"\tcontended\x18\x03 \x01(\bR\tcontended\"\f\n" +
+	"\tcontended\x18\x03 \x01(\bR\tcontended\x12\x1a\n" +
+	"\bsnapshot\x18\x04 \x01(\fR\bsnapshot\"\f\n" +
 	"\n" +
 	"CutRequest\"\x93\x01\n" +
 	"\vCutResponse\x12\x16\n" +
@@ -4722,12 +4794,16 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x06states\x18\x02 \x03(\v2\x1f.kvd.goclient.CutResponse.StateR\x06states\x1a3\n" +
 	"\x05State\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05stamp\x18\x02 \x01(\x06R\x05stamp\"[\n" +
+	"\x05stamp\x18\x02 \x01(\x06R\x05stamp\"\x91\x01\n" +
 	"\x0fSnapshotRequest\x12.\n" +
 	"\x06ranges\x18\x01 \x03(\v2\x16.kvd.goclient.KeyRangeR\x06ranges\x12\x18\n" +
-	"\arelease\x18\x02 \x01(\fR\arelease\"(\n" +
+	"\arelease\x18\x02 \x01(\fR\arelease\x12\x1e\n" +
+	"\n" +
+	"replicated\x18\x03 \x01(\bR\n" +
+	"replicated\x12\x14\n" +
+	"\x05renew\x18\x04 \x01(\fR\x05renew\"(\n" +
 	"\x10SnapshotResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\fR\x05token\"\x90\x04\n" +
+	"\x05token\x18\x01 \x01(\fR\x05token\"\xa8\x04\n" +
 	"\vScanRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
@@ -4743,7 +4819,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\raccepts_parts\x18\v \x01(\bR\facceptsParts\x12\x1a\n" +
 	"\bsnapshot\x18\f \x01(\fR\bsnapshot\x12\x1d\n" +
 	"\n" +
-	"want_stamp\x18\r \x01(\bR\twantStamp\"\\\n" +
+	"want_stamp\x18\r \x01(\bR\twantStamp\x12\x16\n" +
+	"\x06atomic\x18\x0e \x01(\bR\x06atomic\"\\\n" +
 	"\x04Want\x12\x14\n" +
 	"\x10WANT_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tWANT_KEYS\x10\x01\x12\x0e\n" +
@@ -4753,7 +4830,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\n" +
 	"WANT_COUNT\x10\x04B\f\n" +
 	"\n" +
-	"_partition\"\xf8\x03\n" +
+	"_partition\"\x90\x04\n" +
 	"\fScanResponse\x12:\n" +
 	"\aentries\x18\x01 \x03(\v2 .kvd.goclient.ScanResponse.EntryR\aentries\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x12\n" +
@@ -4761,7 +4838,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\areverse\x18\x04 \x01(\bR\areverse\x12\x14\n" +
 	"\x05stamp\x18\x05 \x01(\fR\x05stamp\x12\x1f\n" +
 	"\vof_snapshot\x18\x06 \x01(\bR\n" +
-	"ofSnapshot\x1a\xb0\x02\n" +
+	"ofSnapshot\x12\x16\n" +
+	"\x06atomic\x18\a \x01(\bR\x06atomic\x1a\xb0\x02\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +

@@ -404,28 +404,34 @@ class ReadPartsResponse(_message.Message):
     def __init__(self, entry: _Optional[_Union[ScanResponse.Entry, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., is_difference: bool = ..., total_parts: _Optional[int] = ..., total_bytes: _Optional[int] = ..., next: _Optional[bytes] = ...) -> None: ...
 
 class ReadRequest(_message.Message):
-    __slots__ = ["accepts_parts", "keys", "omit_values", "reservation", "reserve"]
+    __slots__ = ["accepts_parts", "accepts_pieces", "keys", "omit_values", "reservation", "reserve", "snapshot"]
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
+    ACCEPTS_PIECES_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     OMIT_VALUES_FIELD_NUMBER: _ClassVar[int]
     RESERVATION_FIELD_NUMBER: _ClassVar[int]
     RESERVE_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     accepts_parts: bool
+    accepts_pieces: bool
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     omit_values: bool
     reservation: bytes
     reserve: bool
-    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ..., reserve: bool = ..., reservation: _Optional[bytes] = ..., accepts_parts: bool = ...) -> None: ...
+    snapshot: bytes
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ..., reserve: bool = ..., reservation: _Optional[bytes] = ..., accepts_parts: bool = ..., accepts_pieces: bool = ..., snapshot: _Optional[bytes] = ...) -> None: ...
 
 class ReadResponse(_message.Message):
-    __slots__ = ["contended", "reservation", "values"]
+    __slots__ = ["contended", "reservation", "snapshot", "values"]
     CONTENDED_FIELD_NUMBER: _ClassVar[int]
     RESERVATION_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
     contended: bool
     reservation: bytes
+    snapshot: bytes
     values: _containers.RepeatedCompositeFieldContainer[GetResponse]
-    def __init__(self, values: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ..., reservation: _Optional[bytes] = ..., contended: bool = ...) -> None: ...
+    def __init__(self, values: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ..., reservation: _Optional[bytes] = ..., contended: bool = ..., snapshot: _Optional[bytes] = ...) -> None: ...
 
 class RequestId(_message.Message):
     __slots__ = ["base", "client", "done_below", "sequence"]
@@ -440,11 +446,12 @@ class RequestId(_message.Message):
     def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., done_below: _Optional[int] = ..., base: _Optional[int] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["accepts_parts", "after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "snapshot", "start", "want", "want_stamp"]
+    __slots__ = ["accepts_parts", "after", "atomic", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "reverse", "snapshot", "start", "want", "want_stamp"]
     class Want(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     AFTER_FIELD_NUMBER: _ClassVar[int]
+    ATOMIC_FIELD_NUMBER: _ClassVar[int]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -463,6 +470,7 @@ class ScanRequest(_message.Message):
     WANT_VALUES: ScanRequest.Want
     accepts_parts: bool
     after: bytes
+    atomic: bool
     consistency: Consistency
     end: bytes
     limit: int
@@ -474,10 +482,10 @@ class ScanRequest(_message.Message):
     start: bytes
     want: ScanRequest.Want
     want_stamp: bool
-    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ..., accepts_parts: bool = ..., snapshot: _Optional[bytes] = ..., want_stamp: bool = ...) -> None: ...
+    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ..., reverse: bool = ..., accepts_parts: bool = ..., snapshot: _Optional[bytes] = ..., want_stamp: bool = ..., atomic: bool = ...) -> None: ...
 
 class ScanResponse(_message.Message):
-    __slots__ = ["count", "entries", "next", "of_snapshot", "reverse", "stamp"]
+    __slots__ = ["atomic", "count", "entries", "next", "of_snapshot", "reverse", "stamp"]
     class Entry(_message.Message):
         __slots__ = ["expires_at_ms", "expires_in_ms", "has_parts", "key", "value", "value_bytes", "value_hash", "version"]
         EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -497,19 +505,21 @@ class ScanResponse(_message.Message):
         value_hash: int
         version: int
         def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., value_bytes: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., value_hash: _Optional[int] = ..., has_parts: bool = ...) -> None: ...
+    ATOMIC_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_FIELD_NUMBER: _ClassVar[int]
     OF_SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     REVERSE_FIELD_NUMBER: _ClassVar[int]
     STAMP_FIELD_NUMBER: _ClassVar[int]
+    atomic: bool
     count: int
     entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
     next: bytes
     of_snapshot: bool
     reverse: bool
     stamp: bytes
-    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ..., reverse: bool = ..., stamp: _Optional[bytes] = ..., of_snapshot: bool = ...) -> None: ...
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ..., reverse: bool = ..., stamp: _Optional[bytes] = ..., of_snapshot: bool = ..., atomic: bool = ...) -> None: ...
 
 class Served(_message.Message):
     __slots__ = ["hops", "owner", "partition"]
@@ -522,12 +532,16 @@ class Served(_message.Message):
     def __init__(self, partition: _Optional[int] = ..., owner: _Optional[str] = ..., hops: _Optional[int] = ...) -> None: ...
 
 class SnapshotRequest(_message.Message):
-    __slots__ = ["ranges", "release"]
+    __slots__ = ["ranges", "release", "renew", "replicated"]
     RANGES_FIELD_NUMBER: _ClassVar[int]
     RELEASE_FIELD_NUMBER: _ClassVar[int]
+    RENEW_FIELD_NUMBER: _ClassVar[int]
+    REPLICATED_FIELD_NUMBER: _ClassVar[int]
     ranges: _containers.RepeatedCompositeFieldContainer[KeyRange]
     release: bytes
-    def __init__(self, ranges: _Optional[_Iterable[_Union[KeyRange, _Mapping]]] = ..., release: _Optional[bytes] = ...) -> None: ...
+    renew: bytes
+    replicated: bool
+    def __init__(self, ranges: _Optional[_Iterable[_Union[KeyRange, _Mapping]]] = ..., release: _Optional[bytes] = ..., replicated: bool = ..., renew: _Optional[bytes] = ...) -> None: ...
 
 class SnapshotResponse(_message.Message):
     __slots__ = ["token"]

@@ -216,12 +216,15 @@ export interface ReadRequest {
   reserve: boolean;
   reservation: Buffer;
   acceptsParts: boolean;
+  acceptsPieces: boolean;
+  snapshot: Buffer;
 }
 
 export interface ReadResponse {
   values: GetResponse[];
   reservation: Buffer;
   contended: boolean;
+  snapshot: Buffer;
 }
 
 export interface CutRequest {
@@ -240,6 +243,8 @@ export interface CutResponse_State {
 export interface SnapshotRequest {
   ranges: KeyRange[];
   release: Buffer;
+  replicated: boolean;
+  renew: Buffer;
 }
 
 export interface SnapshotResponse {
@@ -260,6 +265,7 @@ export interface ScanRequest {
   acceptsParts: boolean;
   snapshot: Buffer;
   wantStamp: boolean;
+  atomic: boolean;
 }
 
 export enum ScanRequest_Want {
@@ -277,6 +283,7 @@ export interface ScanResponse {
   reverse: boolean;
   stamp: Buffer;
   ofSnapshot: boolean;
+  atomic: boolean;
 }
 
 export interface ScanResponse_Entry {
@@ -2712,7 +2719,15 @@ export const TransactResponse: MessageFns<TransactResponse> = {
 };
 
 function createBaseReadRequest(): ReadRequest {
-  return { keys: [], omitValues: false, reserve: false, reservation: Buffer.alloc(0), acceptsParts: false };
+  return {
+    keys: [],
+    omitValues: false,
+    reserve: false,
+    reservation: Buffer.alloc(0),
+    acceptsParts: false,
+    acceptsPieces: false,
+    snapshot: Buffer.alloc(0),
+  };
 }
 
 export const ReadRequest: MessageFns<ReadRequest> = {
@@ -2731,6 +2746,12 @@ export const ReadRequest: MessageFns<ReadRequest> = {
     }
     if (message.acceptsParts !== false) {
       writer.uint32(40).bool(message.acceptsParts);
+    }
+    if (message.acceptsPieces !== false) {
+      writer.uint32(48).bool(message.acceptsPieces);
+    }
+    if (message.snapshot.length !== 0) {
+      writer.uint32(58).bytes(message.snapshot);
     }
     return writer;
   },
@@ -2788,6 +2809,22 @@ export const ReadRequest: MessageFns<ReadRequest> = {
             message.acceptsParts = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.acceptsPieces = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.snapshot = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2802,7 +2839,7 @@ export const ReadRequest: MessageFns<ReadRequest> = {
 };
 
 function createBaseReadResponse(): ReadResponse {
-  return { values: [], reservation: Buffer.alloc(0), contended: false };
+  return { values: [], reservation: Buffer.alloc(0), contended: false, snapshot: Buffer.alloc(0) };
 }
 
 export const ReadResponse: MessageFns<ReadResponse> = {
@@ -2815,6 +2852,9 @@ export const ReadResponse: MessageFns<ReadResponse> = {
     }
     if (message.contended !== false) {
       writer.uint32(24).bool(message.contended);
+    }
+    if (message.snapshot.length !== 0) {
+      writer.uint32(34).bytes(message.snapshot);
     }
     return writer;
   },
@@ -2854,6 +2894,14 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             }
 
             message.contended = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.snapshot = Buffer.from(reader.bytes());
             continue;
           }
         }
@@ -3025,7 +3073,7 @@ export const CutResponse_State: MessageFns<CutResponse_State> = {
 };
 
 function createBaseSnapshotRequest(): SnapshotRequest {
-  return { ranges: [], release: Buffer.alloc(0) };
+  return { ranges: [], release: Buffer.alloc(0), replicated: false, renew: Buffer.alloc(0) };
 }
 
 export const SnapshotRequest: MessageFns<SnapshotRequest> = {
@@ -3035,6 +3083,12 @@ export const SnapshotRequest: MessageFns<SnapshotRequest> = {
     }
     if (message.release.length !== 0) {
       writer.uint32(18).bytes(message.release);
+    }
+    if (message.replicated !== false) {
+      writer.uint32(24).bool(message.replicated);
+    }
+    if (message.renew.length !== 0) {
+      writer.uint32(34).bytes(message.renew);
     }
     return writer;
   },
@@ -3066,6 +3120,22 @@ export const SnapshotRequest: MessageFns<SnapshotRequest> = {
             }
 
             message.release = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.replicated = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.renew = Buffer.from(reader.bytes());
             continue;
           }
         }
@@ -3142,6 +3212,7 @@ function createBaseScanRequest(): ScanRequest {
     acceptsParts: false,
     snapshot: Buffer.alloc(0),
     wantStamp: false,
+    atomic: false,
   };
 }
 
@@ -3185,6 +3256,9 @@ export const ScanRequest: MessageFns<ScanRequest> = {
     }
     if (message.wantStamp !== false) {
       writer.uint32(104).bool(message.wantStamp);
+    }
+    if (message.atomic !== false) {
+      writer.uint32(112).bool(message.atomic);
     }
     return writer;
   },
@@ -3306,6 +3380,14 @@ export const ScanRequest: MessageFns<ScanRequest> = {
             message.wantStamp = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.atomic = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3320,7 +3402,15 @@ export const ScanRequest: MessageFns<ScanRequest> = {
 };
 
 function createBaseScanResponse(): ScanResponse {
-  return { entries: [], count: 0n, next: Buffer.alloc(0), reverse: false, stamp: Buffer.alloc(0), ofSnapshot: false };
+  return {
+    entries: [],
+    count: 0n,
+    next: Buffer.alloc(0),
+    reverse: false,
+    stamp: Buffer.alloc(0),
+    ofSnapshot: false,
+    atomic: false,
+  };
 }
 
 export const ScanResponse: MessageFns<ScanResponse> = {
@@ -3345,6 +3435,9 @@ export const ScanResponse: MessageFns<ScanResponse> = {
     }
     if (message.ofSnapshot !== false) {
       writer.uint32(48).bool(message.ofSnapshot);
+    }
+    if (message.atomic !== false) {
+      writer.uint32(56).bool(message.atomic);
     }
     return writer;
   },
@@ -3408,6 +3501,14 @@ export const ScanResponse: MessageFns<ScanResponse> = {
             }
 
             message.ofSnapshot = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.atomic = reader.bool();
             continue;
           }
         }
