@@ -47,7 +47,7 @@ def a_snapshot_refuses_bad_ranges_and_scans_outside_of_its_own(me: Player) -> No
 
 
 @scenario()
-def a_snapshot_is_lost_with_an_owner_and_its_release_waits_for_no_outage(stage: Stage) -> None:
+def a_snapshot_is_lost_with_all_nodes_and_its_release_waits_for_no_outage(stage: Stage) -> None:
     stage.open()
 
     @stage.each
@@ -56,7 +56,9 @@ def a_snapshot_is_lost_with_an_owner_and_its_release_waits_for_no_outage(stage: 
         request = snapshot(me, {"prefix": "{tag}"})
         return request, me.ok("scan_page", snapshot=request.id, limit=1)["cursor"]
 
-    stage.nodes.kill(stage.nodes.owner_of("{tag}"))
+    for name in filter(stage.nodes.cluster.is_running, stage.nodes.names):
+        stage.nodes.kill(name)  # No state survives its process.
+    stage.nodes.heal()
 
     @stage.each
     def _(me: Player) -> None:
