@@ -125,6 +125,13 @@ class CertificateTest(TlsCase):
         self.assertEqual(client("keys", "billing/a*"), [b"billing/a"])
         self.assertEqual(admin("mget", "secret", "billing/a", "billing/b"), [b"s", b"1", None])
 
+    def test_a_script_that_lists_and_writes_needs_only_the_rights_for_its_prefix(self) -> None:
+        client = self.secure("billing")
+        store = "return redis.call('incrby', KEYS[1], 1 + #redis.call('keys', ARGV[1]))"
+        self.assertEqual(client("eval", store, 1, "billing/seats", "billing/seats*"), 1)
+        self.assertEqual(code(client("eval", store, 1, "billing/seats", "*seats")), "NOPERM")
+        self.assertEqual(client("eval", store, 1, "billing/seats", "billing/seats*"), 3)
+
     def test_a_writer_learns_no_value_and_a_reader_changes_none(self):
         reader, writer = self.logged_in("reader", "first"), self.logged_in("writer", "second")
         self.assertEqual([writer("set", "n", 1), writer("expire", "n", 1000)], ["OK", 1])

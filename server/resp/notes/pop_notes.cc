@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "server/node/core/ranges.h"
 #include "server/partition/command.h"
 
 namespace kvd::resp {
@@ -28,15 +29,34 @@ std::optional<Pop> DecodePopNote(std::string_view body) {
   return pop;
 }
 
-// The partition tells a recorded outcome only to the same writes, so the note has all of them.
+// The last byte of a commit's note is 0 for a single write, 1 for a transaction, or this. It then
+// follows the encoded command and the stamp of each range check, all with their lengths.
+constexpr uint8_t kCommitWithRanges = 2;
+
+// The partition tells a recorded outcome only to the same writes and range checks, so the note has
+// all of them.
 std::string EncodeCommitNote(const node::Command& command) {
-  return ByteWriter(partition::EncodeCommand(command)).U8(command.is_transaction ? 1 : 0).Take();
+  if (command.ranges.empty()) {
+    return ByteWriter(partition::EncodeCommand(command)).U8(command.is_transaction ? 1 : 0).Take();
+  }
+  ByteWriter out;
+  out.String(partition::EncodeCommand(command));
+  for (const node::RangeCheck& check : command.ranges) out.String(node::EncodeStamp(check));
+  return out.U8(kCommitWithRanges).Take();
 }
 
 std::optional<node::Command> DecodeCommitNote(std::string_view body) {
-  auto command = partition::DecodeCommand(body.substr(0, body.size() - 1));
+  const std::string_view fields = body.substr(0, body.size() - 1);
+  const bool has_ranges = body.ends_with(static_cast<char>(kCommitWithRanges));
+  ByteReader in(fields);
+  auto command = partition::DecodeCommand(has_ranges ? in.String().value_or("") : fields);
   if (!command.ok() || !command->id || command->mutation.writes.empty()) return std::nullopt;
-  command->is_transaction = body.back() == 1;
+  command->is_transaction = body.back() != 0;
+  while (has_ranges && !in.exhausted()) {
+    auto check = node::DecodeStamp(in.String().value_or(""));
+    if (!check) return std::nullopt;
+    command->ranges.push_back(*std::move(check));
+  }
   return *std::move(command);
 }
 

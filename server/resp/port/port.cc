@@ -464,6 +464,8 @@ void Port::UpdateMetrics() {
   held_bytes_.Set(bytes_ + commons_.running_bytes + commons_.walk_memory.bytes() +
                   commons_.reply_memory.bytes() + put_backs.held_bytes());
   conflicts_.Set(counts.conflicts);
+  unchecked_for_size_.Set(counts.unchecked_for_size);
+  unchecked_for_conflicts_.Set(counts.unchecked_for_conflicts);
   undone_scripts_.Set(counts.undone_scripts);
   slow_passes_.Set(counts.slow_passes);
   put_back_.Set(put_backs.counts().put_back);
@@ -543,6 +545,13 @@ void Port::AddTo(observability::MetricsPage& page) const {
   page.AddCounter("kvd_resp_conflicts_total",
                   "Times that commands were run again, because a key had changed meanwhile.",
                   conflicts_.value());
+  const auto add_unchecked = [&page](const char* reason, const observability::Gauge& commits) {
+    page.AddCounter("kvd_resp_unchecked_listings_total",
+                    "Scripts and transactions that listed keys, and wrote without a range check.",
+                    commits.value(), {{"reason", reason}});
+  };
+  add_unchecked("size", unchecked_for_size_);
+  add_unchecked("conflicts", unchecked_for_conflicts_);
   page.AddCounter("kvd_resp_dropped_connections_total",
                   "Connections that were closed against their will. The log says why.",
                   dropped_.value());

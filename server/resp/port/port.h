@@ -180,6 +180,8 @@ class Port {
   observability::Gauge put_back_;
   observability::Gauge unsettled_;
   observability::Gauge conflicts_;
+  observability::Gauge unchecked_for_size_;
+  observability::Gauge unchecked_for_conflicts_;
   observability::Counter dropped_;
   observability::Counter wrong_databases_;
 };

@@ -22,6 +22,14 @@ struct KeptKey {
   bool is_guessable = false;  // The next round may run on it.
 };
 
+// What a commit does about the key ranges that its task has listed.
+enum class RangeChecking : uint8_t {
+  kNotNeeded,
+  kChecked,
+  kSkippedForSize,
+  kSkippedForConflicts,
+};
+
 struct Attempt {
   Instant began;
   bool may_speculate = false;
@@ -35,6 +43,7 @@ struct Attempt {
 
   // Of the commit.
   uint32_t access_revision = 0;  // The oldest by which a task was authorized.
+  RangeChecking range_checking = RangeChecking::kNotNeeded;
   size_t committed_reads = 0;
   std::vector<KeptKey> kept = {};
   std::vector<KeyTable::Tree> trees = {};

@@ -130,6 +130,15 @@ void Round::OnConflict(std::string_view key) {
   OnRefused(TimedOut("other clients kept changing the key " + Cited(NameInDatabase(key))));
 }
 
+// The round ends without a reply, so the session runs the task's walks and a new round.
+void Round::OnRangeConflict() {
+  ++context_.counts.conflicts;
+  ++plan_.tasks.front()->range_conflicts;
+  staging_.Discard();
+  reservation_.Release();
+  End();
+}
+
 bool Round::MayGoOn() {
   const uint64_t bytes = table_.Footprint();
   if (const uint64_t limit = backend_.settings().resp.max_command_bytes; bytes > limit) {

@@ -4,7 +4,8 @@
 //
 // When it has ended, a task has its reply, must park, or has not taken effect and is to be run
 // again: because the round was large enough, has found a key that another round uses, or was
-// refused for what may be another task's fault.
+// refused for what may be another task's fault, or because a range that the task has listed has
+// changed.
 //
 // Pure. Threading: confined to the port's thread. It keeps itself alive until it has ended.
 #pragma once
@@ -48,9 +49,13 @@ class Round : public std::enable_shared_from_this<Round> {
   static constexpr Duration kTimeOnPort = std::chrono::milliseconds(10);
 
   struct Counts {
-    uint64_t conflicts = 0;       // Commits that found a key changed.
+    uint64_t conflicts = 0;       // Commits that found a key or a listed range changed.
     uint64_t undone_scripts = 0;  // Scripts that failed after a write.
     uint64_t slow_passes = 0;     // Passes on the worker thread.
+
+    // Commits that were applied without the range check that their listings needed, by the reason.
+    uint64_t unchecked_for_size = 0;
+    uint64_t unchecked_for_conflicts = 0;
   };
 
   // What all rounds of a node share.
@@ -117,6 +122,7 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] bool WaitForUnreadReplies();
   [[nodiscard]] Refusal TimedOut(std::string_view why) const;
   void OnConflict(std::string_view key);
+  void OnRangeConflict();
   [[nodiscard]] bool MayGoOn();
   [[nodiscard]] bool Hold(uint64_t bytes);
   void OnMemoryGranted();
@@ -150,6 +156,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void Write(node::Command&& command, Backend::Answered then);
   void OnAdded(node::Result result);
   void Commit();
+  [[nodiscard]] RangeChecking RangeCheckingFor(std::span<const node::KeyWrite> items) const;
   [[nodiscard]] uint64_t KeepKeys(std::string_view first_key);
   void SendOrStage(std::vector<node::KeyWrite> items);
   void OnStaged(Staging::Outcome outcome);

@@ -103,6 +103,11 @@ void Round::Commit() {
   attempt_->trees = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
   KVD_CHECK(!items.empty(), "a commit has a write or a message");
+  attempt_->range_checking = RangeCheckingFor(items);
+  if (attempt_->range_checking == RangeChecking::kChecked &&
+      plan_.tasks.front()->listed_ranges->has_changed()) {
+    return OnRangeConflict();
+  }
   if (!Hold(KeepKeys(items.front().key))) return;
   attempt_->committed_reads = std::ranges::count_if(items, &node::KeyWrite::has_condition);
   report_.is_contended = conflicts_ > 0 || reservation_.has_met_writers();
@@ -110,6 +115,20 @@ void Round::Commit() {
   if ((plan_.flags() & kOpenEnded) != 0) reads_ = table_.UsedKeys(Extent::kValue);
   table_.ForgetAll();
   SendOrStage(std::move(items));
+}
+
+// Deleting the keys of a pattern is common, and mostly meets writers of that pattern. It needs no
+// check, because a key that it misses is like one that was written just afterwards.
+RangeChecking Round::RangeCheckingFor(std::span<const node::KeyWrite> items) const {
+  if (plan_.tasks.empty() || plan_.tasks.front()->listed_ranges == nullptr) {
+    return RangeChecking::kNotNeeded;
+  }
+  KVD_CHECK(plan_.tasks.size() == 1 && plan_.lines.empty(), "a task with listed ranges runs alone");
+  const Task& task = *plan_.tasks.front();
+  if (OnlyDeletesListedKeys(items, task)) return RangeChecking::kNotNeeded;
+  if (task.range_conflicts >= Task::kMaxRangeConflicts) return RangeChecking::kSkippedForConflicts;
+  return task.listed_ranges->is_too_large() ? RangeChecking::kSkippedForSize
+                                            : RangeChecking::kChecked;
 }
 
 // A commit tells its version only for the partition of its first key.
@@ -157,7 +176,11 @@ void Round::Send(std::vector<node::KeyWrite> items) {
   Backend::Answered then = Await(RoundPhase::kCommitting, &Round::OnCommitted);
   if (attempt_->pass->effects.message_bytes > 0)
     then = context_.broker.AfterDelivery(items.front().key, std::move(then));
-  node::Command command = CommandOf(std::move(items), reservation_.id());
+  std::vector<node::RangeCheck> ranges;
+  if (attempt_->range_checking == RangeChecking::kChecked) {
+    ranges = plan_.tasks.front()->listed_ranges->checks();
+  }
+  node::Command command = CommandOf(std::move(items), reservation_.id(), std::move(ranges));
   if (!attempt_->pass->moves_elements) return Write(std::move(command), std::move(then));
   command.access_revision = attempt_->access_revision;
   context_.settler.Commit(std::move(command), MovesOf(*attempt_->pass),
@@ -184,7 +207,15 @@ void Round::OnCommitted(node::Result result) {
   if (const auto* refusal = std::get_if<Refusal>(&result)) {
     return OnRefused(Drafts::HaveEnded(*refusal) ? Drafts::Interrupted() : *refusal);
   }
-  if (const auto* conflict = std::get_if<node::Mismatch>(&result)) return OnConflict(conflict->key);
+  if (const auto* conflict = std::get_if<node::Mismatch>(&result)) {
+    return conflict->actual == partition::kRangeChanged ? OnRangeConflict()
+                                                        : OnConflict(conflict->key);
+  }
+  if (attempt_->range_checking == RangeChecking::kSkippedForSize) {
+    ++context_.counts.unchecked_for_size;
+  } else if (attempt_->range_checking == RangeChecking::kSkippedForConflicts) {
+    ++context_.counts.unchecked_for_conflicts;
+  }
   if (const auto* written = std::get_if<node::Written>(&result)) UpdateCaches(written->version);
   for (const auto& [key, writes, needs_sweep] : attempt_->trees) {
     for (const PageWrite& page : writes) backend_.page_cache().Put(key, page.number, page.part);

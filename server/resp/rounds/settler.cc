@@ -39,6 +39,11 @@ bool IsPermanent(Reason reason) {
 uint64_t BytesAtStake(const node::Command& commit, const Stakes& stakes) {
   uint64_t bytes = 0;
   for (const auto& write : commit.mutation.writes) bytes += node::kOverheadPerKey + write.bytes();
+  for (const node::RangeCheck& check : commit.ranges) {
+    constexpr uint64_t kBytesPerDigest = 64;
+    bytes +=
+        check.range.start.size() + check.range.end.size() + kBytesPerDigest * check.expected.size();
+  }
   for (const Pop& pop : stakes.if_applied) bytes += pop.bytes();
   for (const Pop& pop : stakes.if_not_applied) bytes += pop.bytes();
   return bytes;

@@ -21,6 +21,14 @@ namespace kvd::resp {
   return {std::string(kKeyOfEmptyName) + '\0', KeyRange::OfPrefix(kReservedPrefix).end};
 }
 
+// Returns the parts of `range` that a scan of `database` does not skip. They may be empty.
+[[nodiscard]] inline std::vector<KeyRange> PartsInDatabase(uint32_t database,
+                                                           const KeyRange& range) {
+  if (database != 0) return {range};
+  const KeyRange further = FurtherDatabases();
+  return {range.Intersect({.end = further.start}), range.Intersect({.start = further.end})};
+}
+
 // Removes the keys of other databases from a page of a scan of `prefix`. Returns the key at which
 // the scan goes on, or an empty string at its end.
 [[nodiscard]] inline std::string KeepDatabase(uint32_t database, std::string_view prefix,

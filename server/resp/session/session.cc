@@ -363,6 +363,12 @@ void Session::Begin(std::vector<Entry*> entries) {
   if (first.has(kFlushes) && commons_.accounting) {
     commons_.accounting->RecordStartOfFlush(dialogue_.client(), first);
   }
+  commons_.listing_turns.Enter(
+      first, [this, group = std::move(group)]() mutable { RunAfterWalks(std::move(group)); });
+}
+
+void Session::RunAfterWalks(Scheduler::Group group) {
+  Task& first = *group.tasks.front();
   RunWalks(first, commons_.backend, commons_.cursors, commons_.key_counter, commons_.walk_memory,
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
@@ -461,6 +467,8 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
     queued_bytes_ += bytes;
     entry->is_running = false;
     entry->task.walked.clear();
+    entry->task.listed_ranges.reset();
+    if (entry->task.has(kWalks)) commons_.listing_turns.Leave(entry->task);
     commons_.walk_memory.Release(entry->task.walk_memory);
     is_halted_ = is_halted_ || entry->task.is_unknown;
   }

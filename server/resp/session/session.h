@@ -31,6 +31,7 @@
 #include "server/resp/session/cursors.h"
 #include "server/resp/session/dialogue.h"
 #include "server/resp/session/key_counter.h"
+#include "server/resp/session/listing_turns.h"
 #include "server/resp/session/pipeline_refusal.h"
 #include "server/resp/session/unsent_pops.h"
 #include "server/resp/session/upload_pace.h"
@@ -49,6 +50,7 @@ struct Commons {
   Scheduler scheduler{backend, reply_memory, server.broker};
   Cursors cursors = {};
   KeyCounter key_counter{backend};
+  ListingTurns listing_turns{backend};
   std::optional<Accounting> accounting = {};  // nullopt: clients are not charged.
 };
 
@@ -168,6 +170,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void BeginByKey();
   void Begin(std::vector<Entry*> entries);
   void BeginLongReply(Entry& entry, absl::AnyInvocable<void()> ended);
+  void RunAfterWalks(Scheduler::Group group);
   void RunWithinShare(Entry& first, Scheduler::Group group);
   void Record(Entry& entry);
   void NoteDuration(const Task& task, Instant now);

@@ -6,9 +6,11 @@
 #include <array>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
+#include "absl/container/flat_hash_set.h"
 #include "common/bytes.h"
 #include "common/collection_format.h"
 #include "server/resp/commands/errors.h"
@@ -53,6 +55,9 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   using OnPage = void (Walk::*)(ScanPage&);
 
+  // Which pages of the present walk are added to the task's listed ranges.
+  enum class Recording : uint8_t { kNoPage, kOnlyLastPage, kEachPage };
+
   void StartNextListing() {
     if (listed_ == task_.listings.size()) return ended_();
     const Workspace::Listing& listing = task_.listings[listed_++];
@@ -70,6 +75,32 @@ class Walk : public std::enable_shared_from_this<Walk> {
     request_ = {.prefix = DatabasePrefix(database_), .limit = kPageKeys, .want = ScanWant::kKeys};
     found_ = Reply::Array();
     count_ = 0;
+    const ListedRanges* ranges = task_.listed_ranges.get();
+    const bool will_check = ranges != nullptr && !ranges->is_too_large() &&
+                            task_.range_conflicts < Task::kMaxRangeConflicts;
+    Record(will_check ? Recording::kEachPage : Recording::kNoPage);
+  }
+
+  void Record(Recording recording) {
+    recording_ = recording;
+    request_.want = recording == Recording::kNoPage ? ScanWant::kKeys : ScanWant::kHeads;
+  }
+
+  [[nodiscard]] bool is_recording() const { return recording_ != Recording::kNoPage; }
+
+  // Each page takes one of a transaction's few ranges, so further pages are as long as possible.
+  void RecordPage(const ScanPage& page) {
+    if (recording_ == Recording::kOnlyLastPage && !page.next.empty()) {
+      return Record(Recording::kNoPage);
+    }
+    const ClusterFacts cluster = backend_.cluster();
+    const KeyRange range = KeyRange::OfPrefix(request_.prefix)
+                               .Intersect({request_.start, node::KeyOfScanToken(page.next)});
+    for (const KeyRange& part : PartsInDatabase(database_, range)) {
+      task_.listed_ranges->AddPage(part, page.entries, {cluster.partitions, cluster.has_key_tags});
+    }
+    if (task_.listed_ranges->is_too_large()) Record(Recording::kNoPage);
+    request_.limit = is_recording() ? node::kMaxScanLimit : kPageKeys;
   }
 
   // Reads the page that `request_` describes, and then makes that describe the next one.
@@ -81,6 +112,10 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void AskForPage(OnPage on_page) {
     Ask([this, on_page](ScanPage& page) {
+      if (is_recording()) {
+        if (!backend_.cluster().is_known()) return Fail(ClusterIsUnknown());
+        RecordPage(page);
+      }
       TakePage(page);
       (this->*on_page)(page);
     });
@@ -173,11 +208,15 @@ class Walk : public std::enable_shared_from_this<Walk> {
     return !page.next.empty() || ++request_.partition->value < backend_.cluster().partitions;
   }
 
-  // A few keys are on one page of all partitions, which spares asking each partition.
-  void StartCount(const Words& /*words*/) { Fetch(&Walk::OnFirstPageOfCount); }
+  // A few keys are on one page of all partitions, which spares asking each partition. A count that
+  // a commit checks goes on with such pages, because a check is made of them.
+  void StartCount(const Words& /*words*/) { Fetch(&Walk::OnPageOfCount); }
 
-  void OnFirstPageOfCount(ScanPage& page) {
-    if (page.next.empty()) return End(Reply::Integer(page.entries.size()));
+  void OnPageOfCount(ScanPage& page) {
+    count_ += page.entries.size();
+    if (page.next.empty()) return End(Reply::Integer(count_));
+    if (is_recording()) return Fetch(&Walk::OnPageOfCount);
+    count_ = 0;
     uncounted_ = {KeyRange::OfPrefix(request_.prefix)};
     if (database_ != 0) return CountNextRange();
     request_ = {.start = FurtherDatabases().start,
@@ -214,6 +253,9 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void FindCursor() {
     request_.prefix += options_.match.prefix();
+    // Only a SCAN that goes from the start to the end says which keys a range has.
+    if (is_recording())
+      Record(options_.cursor == 0 ? Recording::kOnlyLastPage : Recording::kNoPage);
     if (options_.type) request_.want = ScanWant::kValues;
     if (options_.cursor == 0) return Fetch(&Walk::OnFirstPageOfScan);
     cursors_.Find(options_.cursor, backend_,
@@ -291,11 +333,37 @@ class Walk : public std::enable_shared_from_this<Walk> {
     pages_.push_back(std::move(page));
     count_ = 0;
     may_store_place_ = true;
-    if (cursor == 0 || pages_.size() == task_.listings[listed_ - 1].pages) {
-      return End(Reply::Array(std::exchange(pages_, {})));
-    }
+    const Workspace::Listing& listing = task_.listings[listed_ - 1];
+    if (cursor == 0 && listing.cursor == 0 && request_.partition) return RecordWholeScan();
+    if (cursor == 0 || pages_.size() == listing.pages) return EndListing();
     if (pages_.size() + 1 == Workspace::Listing::kMaxPages) options_.count = INT64_MAX;
     FetchForScan();
+  }
+
+  void EndListing() { End(Reply::Array(std::exchange(pages_, {}))); }
+
+  // A check covers all partitions, so it cannot be made of the pages of single ones. This reads
+  // the range once more in the order of its keys, which must find the same matches.
+  void RecordWholeScan() {
+    BeginIn(database_);
+    if (!is_recording()) return EndListing();
+    request_.prefix += options_.match.prefix();
+    for (const Reply& page : pages_) {
+      for (const Reply& name : page.items[1].items) unconfirmed_.insert(name.text);
+    }
+    Fetch(&Walk::OnPageToConfirm);
+  }
+
+  void OnPageToConfirm(ScanPage& page) {
+    for (const node::ScanEntry& entry : page.entries) {
+      if (options_.match.Matches(entry.key) && unconfirmed_.erase(entry.key) == 0) {
+        task_.listed_ranges->MarkChanged();
+      }
+    }
+    if (is_recording() && !page.next.empty()) return Fetch(&Walk::OnPageToConfirm);
+    if (!unconfirmed_.empty()) task_.listed_ranges->MarkChanged();
+    unconfirmed_.clear();
+    EndListing();
   }
 
   Task& task_;
@@ -311,9 +379,11 @@ class Walk : public std::enable_shared_from_this<Walk> {
   node::ScanRequest request_;
   ScanOptions options_{.match = {}};
   Reply found_;
-  std::vector<Reply> pages_;  // Of the present listing.
-  uint64_t found_bytes_ = 0;  // By all its walks.
-  uint64_t count_ = 0;        // Keys that were counted or looked at.
+  std::vector<Reply> pages_;                           // Of the present listing.
+  uint64_t found_bytes_ = 0;                           // By all its walks.
+  uint64_t count_ = 0;                                 // Keys that were counted or looked at.
+  absl::flat_hash_set<std::string_view> unconfirmed_;  // Names in `pages_` not yet read again.
+  Recording recording_ = Recording::kNoPage;
   bool ends_partition_ = false;
   bool may_store_place_ = true;
 };
@@ -335,6 +405,10 @@ std::span<const Command> WalkCommands() {
 
 void RunWalks(Task& task, Backend& backend, Cursors& cursors, KeyCounter& counter,
               MemoryPool& memory, absl::AnyInvocable<void()> ended) {
+  if (task.may_list_and_write()) {
+    task.listed_ranges = std::make_unique<ListedRanges>();
+    task.runs_alone = true;
+  }
   auto walk = std::make_shared<Walk>(task, backend, cursors, counter, memory, std::move(ended));
   backend.After(Duration::zero(), [walk = std::move(walk)] { walk->StartNext(); });
 }

@@ -18,6 +18,7 @@
 #include "server/gateway/authorizer.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/commands/command.h"
+#include "server/resp/tasks/listed_ranges.h"
 #include "server/resp/tasks/memory_pool.h"
 
 namespace kvd::resp {
@@ -45,6 +46,10 @@ struct Task {
     kSweep,     // Removes pages that were trimmed off its key.
   };
 
+  // After so many range conflicts a task commits without a range check, so that steady writers of
+  // the range cannot starve it.
+  static constexpr uint8_t kMaxRangeConflicts = 3;
+
   [[nodiscard]] static Task Answered(Reply reply) { return {.reply = std::move(reply)}; }
   [[nodiscard]] static Task Of(Call call);
   [[nodiscard]] static Task Exec(std::vector<Call> calls, std::shared_ptr<Watched> watched);
@@ -61,6 +66,11 @@ struct Task {
 
   // Nobody can get its reply, and it has no other effect.
   [[nodiscard]] bool is_cancelled() const { return is_disconnected && !has(kWrites); }
+
+  // Whether it is a script or an EXEC whose commit may depend on what its walks have listed.
+  [[nodiscard]] bool may_list_and_write() const {
+    return has(kWalks) && has(kWrites) && !has(kFlushes);
+  }
 
   // Whether a LongReply can run it: it only reads the keys that it names, and has not waited yet.
   [[nodiscard]] bool may_stream() const {
@@ -80,13 +90,15 @@ struct Task {
   std::shared_ptr<Watched> watched = nullptr;
   std::vector<Workspace::Listing> listings = {};  // The walks that its scripts have asked for.
   std::vector<Reply> walked = {};  // What the walks among `calls` have found, and then these.
+  std::unique_ptr<ListedRanges> listed_ranges = nullptr;  // Set by walks if may_list_and_write().
   MemoryPool::Share walk_memory = {};
   gateway::Caller caller = {};
   Instant arrived_at = {};
   bool client_has_left = false;  // It sends no more, but may still read.
   bool is_disconnected = false;
-  bool is_withdrawn = false;  // See Session::Withdraw().
-  bool is_delayed = false;    // It has waited for a commit that had to be repeated.
+  bool is_withdrawn = false;    // See Session::Withdraw().
+  bool is_delayed = false;      // It has waited for a commit that had to be repeated.
+  uint8_t range_conflicts = 0;  // How often a listed range has changed before its commit.
   std::unique_ptr<Blocking> blocking = nullptr;  // Of a single call with kBlocks.
 
   std::vector<std::string_view> keys = {};   // Stored names, without repetitions.
@@ -97,7 +109,9 @@ struct Task {
   std::shared_ptr<const std::vector<std::string>> recurring = nullptr;
   bool has_yielded = false;  // Its round has found a key in use, and has set `recurring`.
 
-  bool runs_alone = false;  // It was refused together with others, and may not be the cause.
+  // It shares no round: it was refused together with others and may not be the cause, or its
+  // listings would lack what the others write.
+  bool runs_alone = false;
   bool is_long = false;
   bool is_part = false;  // Its reply is a count, to which that of the next task is added.
 

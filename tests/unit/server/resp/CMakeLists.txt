@@ -1,7 +1,7 @@
 kvd_test(resp_test
   SOURCES codec_test.cc commands_test.cc failover_test.cc fake_backend.cc sandbox_test.cc
           large_values_test.cc long_work_test.cc script_store_test.cc script_test.cc
-          long_reply_test.cc
+          listing_test.cc long_reply_test.cc
           hyperloglog_test.cc pause_test.cc recent_commits_test.cc retry_test.cc
           pop_notes_test.cc
           round_test.cc session_test.cc settler_test.cc wait_test.cc waiters_test.cc

@@ -5,6 +5,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "common/key_placement.h"
 #include "common/reserved_keys.h"
 #include "server/node/cluster/access_fence.h"
 #include "server/node/core/validation.h"
@@ -168,10 +169,13 @@ node::Result FakeBackend::CommitOnce(const node::Command& command) {
   if (command.access_revision != 0 && command.access_revision < access_revision) {
     return node::AccessChanged();
   }
-  if (!command.id) return Commit(command.mutation.writes);
-  const uint32_t digest = partition::DigestOf(command.mutation);
+  if (!command.id) return Commit(command);
+  uint32_t digest = partition::DigestOf(command.mutation);
+  for (const node::RangeCheck& check : command.ranges) {
+    digest += static_cast<uint32_t>(Hash64(node::EncodeStamp(check)));
+  }
   const auto [known, is_new] = decided_.try_emplace({command.id->client, command.id->sequence});
-  if (is_new) known->second = {digest, Commit(command.mutation.writes)};
+  if (is_new) known->second = {digest, Commit(command)};
   if (known->second.first != digest) return Refusal{Reason::kRequestIdReused, "another write"};
   return known->second.second;
 }
@@ -232,11 +236,31 @@ node::Result FakeBackend::Read(const node::AtomicRead& read) {
   return values;
 }
 
-node::Result FakeBackend::Commit(std::span<const node::KeyWrite> writes) {
+bool FakeBackend::HasChanged(const node::RangeCheck& check) const {
+  node::RangeCheck now{check.range};
+  for (auto at = keys.lower_bound(check.range.start);
+       at != keys.end() && check.range.Contains(at->first); ++at) {
+    const Version version = Find(at->first).version;
+    if (version == 0 || IsMessageKey(at->first)) continue;
+    now.expected[KeyPlacement{kPartitions}.PartitionOf(at->first)].Add(version);
+  }
+  return now != check;
+}
+
+node::Result FakeBackend::Commit(const node::Command& command) {
+  const std::vector<node::KeyWrite>& writes = command.mutation.writes;
+  if (!command.ranges.empty()) {
+    KVD_CHECK(command.is_transaction, "only a transaction checks ranges");
+    const auto refusal = node::RefuseRanges(command.ranges, node::HoldPurpose::kCheck, Uuid());
+    if (refusal) return *refusal;
+  }
   if (writes.size() > node::kMaxPortItems) return node::BadRequest("items", "too many");
   for (const node::KeyWrite& write : writes) {
     const Version actual = Find(write.key).version;
     if (write.if_version.value_or(actual) != actual) return node::Mismatch{write.key, actual};
+  }
+  for (const node::RangeCheck& check : command.ranges) {
+    if (HasChanged(check)) return node::Mismatch{check.range.start, partition::kRangeChanged};
   }
   ++version_;
   node::Result result;

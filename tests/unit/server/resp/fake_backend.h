@@ -133,7 +133,8 @@ class FakeBackend final : public Backend {
   [[nodiscard]] node::WatchEvent EventOf(const std::string& key) const;
   [[nodiscard]] node::Result Read(const node::AtomicRead& read);
   [[nodiscard]] node::Result CommitOnce(const node::Command& command);
-  [[nodiscard]] node::Result Commit(std::span<const node::KeyWrite> writes);
+  [[nodiscard]] node::Result Commit(const node::Command& command);
+  [[nodiscard]] bool HasChanged(const node::RangeCheck& check) const;
   [[nodiscard]] UnixMillis time() const {
     return kStartTime + Milliseconds(now_.time_since_epoch());
   }

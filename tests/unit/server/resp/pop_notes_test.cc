@@ -144,6 +144,13 @@ TEST_F(PopNotesTest, EachUnansweredPopIsBackAfterACrash) {
   EXPECT_THAT(Logged(), Not(HasSubstr("may be lost")));
 }
 
+TEST_F(PopNotesTest, TheOutcomeOfACommitWithRangeChecksIsLearnedAfterACrash) {
+  PopInDoubt("MULTI\nKEYS *\nLPOP q\nEXEC", /*is_applied=*/true);
+  Restart();
+  EXPECT_THAT(Logged(), Not(HasSubstr("cannot be learned")));
+  EXPECT_EQ(unsettled(), 1U) << "the pop of a transaction is reported, and not put back";
+}
+
 TEST_F(PopNotesTest, AnElementGoesBackToItsDatabase) {
   Popped("SELECT 3\nRPUSH q job\nLPOP q");
   Restart();
