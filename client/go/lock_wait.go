@@ -96,7 +96,7 @@ func (l *Lock) awaitAbsence(ctx context.Context, q *lockQueue) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	var holder Event
-	watch := WatchOptions{Key: l.key, OnOutage: func(err error) {
+	watch := WatchOptions{Key: l.key, Restarts: true, OnOutage: func(err error) {
 		if q.waitsFor(err); hasReason(err, ReasonOverloaded) {
 			stop()
 		}

@@ -166,7 +166,7 @@ func (m *Mirror) Age() time.Duration {
 // follow also goes on after a refusal, because rights come back and upgrades are finished.
 func (m *Mirror) follow(c *Client, prefix string) {
 	defer close(m.done)
-	watch := WatchOptions{Prefix: prefix, OnOutage: m.onOutage}
+	watch := WatchOptions{Prefix: prefix, Restarts: true, OnOutage: m.onOutage}
 	hasWarned := false
 	for m.life.Err() == nil {
 		for update, err := range c.watch(m.life, watch, m.table.isAtomic) {

@@ -28,9 +28,18 @@ type WatchOptions struct {
 	// goes on, unless the function cancels its context.
 	OnOutage func(error)
 
-	// Strict fails with [ReasonHistoryLost] instead of restarting, if the cluster may lack changes
-	// that the watch has seen.
+	// Strict delivers every change once the watch has caught up, or fails with
+	// [ReasonHistoryLost]. It implies SameHistory.
 	Strict bool
+
+	// SameHistory fails with [ReasonHistoryLost] if the cluster may lack changes that the watch has
+	// seen.
+	SameHistory bool
+
+	// Restarts says that the loop handles [EventRestart]. Otherwise it gets deletions with the
+	// version 0 in its place. A watch of a prefix cannot know those if it has Resume, FromNow, or
+	// more than 4 MiB of names, and then fails with [ReasonHistoryLost].
+	Restarts bool
 }
 
 // An Update has events in their order. Those of one batch are in one update, unless they are
@@ -60,8 +69,9 @@ const (
 	EventDeleted
 	EventExpired
 
-	// EventRestart says that the watch was away for too long. Forget the keys of Partition from Key
-	// up to End. Those that still exist follow as puts in the same update.
+	// EventRestart comes only with [WatchOptions].Restarts, when the watch was away for too long.
+	// Forget the keys of Partition from Key up to End. Those that still exist follow as puts in the
+	// same update.
 	EventRestart
 )
 
@@ -82,8 +92,9 @@ type Event struct {
 }
 
 // Watch yields the keys that exist and then their changes, without a gap, through any outage. It
-// ends with an error when ctx ends, the client is closed, or a node refuses it for good. A slow
-// loop costs no memory: it gets the newest state of each key instead of every change.
+// ends with an error when ctx ends, the client is closed, a node refuses it for good, or it cannot
+// report every deletion. A slow loop costs no memory: it gets the newest state of each key instead
+// of every change.
 func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Update, error] {
 	return c.watch(ctx, options, false)
 }
@@ -110,8 +121,12 @@ func (c *Client) watch(ctx context.Context, options WatchOptions,
 		})
 		defer w.close()
 		defer c.nodes.warnIfUnreached().Stop()
+		filter := newWatchFilter(options)
 		for {
 			update, err := w.next(ctx)
+			if err == nil {
+				update, err = filter.apply(update)
+			}
 			if !yield(update, op.failed(err)) || err != nil {
 				return
 			}
@@ -120,9 +135,9 @@ func (c *Client) watch(ctx context.Context, options WatchOptions,
 }
 
 func (o WatchOptions) request(isAtomic bool) *pb.WatchRequest {
-	r := &pb.WatchRequest{Prefix: []byte(o.Prefix), Key: []byte(o.Key), Resume: o.Resume,
+	r := &pb.WatchRequest{Prefix: []byte(o.Prefix), Key: []byte(o.Key), Resume: nodeToken(o.Resume),
 		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds()), AcceptsParts: true,
-		Strict: o.Strict, Atomic: isAtomic}
+		Strict: o.Strict || o.SameHistory, Atomic: isAtomic}
 	if o.FromNow {
 		r.From = pb.WatchRequest_FROM_NOW
 	}

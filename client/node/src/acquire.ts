@@ -179,7 +179,7 @@ export class Acquisition {
     const onOutage = (error: KvdError) => {
       throw error;
     };
-    const options = { key: this.#key, signal, timeout: 1000, onOutage };
+    const options = { key: this.#key, signal, timeout: 1000, onOutage, restarts: true };
     let holder: Entry | undefined;
     for await (const { events, caughtUp } of watch(this.engine, options)) {
       for (const event of events) holder = event.kind === "put" ? event : undefined;

@@ -116,7 +116,8 @@ export class Mirror implements Iterable<Entry> {
     const { signal } = this.#stop;
     const budget = this.#engine.budget({ signal, timeout: Infinity });
     const { timeout, atomic } = this.#options;
-    const options = { prefix: this.#prefix, signal, timeout, atomic, onOutage: this.#report };
+    const onOutage = this.#report;
+    const options = { prefix: this.#prefix, signal, timeout, atomic, onOutage, restarts: true };
     while (!budget.aborted) {
       try {
         for await (const update of watch(this.#engine, { ...options, resume: this.#resume })) {

@@ -11,6 +11,7 @@ import type { Nodes } from "./nodes";
 import { markParts } from "./operations";
 import { brokenOff, fromCall } from "./status";
 import type { Bytes } from "./types";
+import { WatchFilter, nodeToken } from "./watch-filter";
 
 export interface WatchOptions {
   /** Give `prefix` or `key`. Without either, all keys are watched. */
@@ -21,8 +22,16 @@ export interface WatchOptions {
   /** WatchUpdate.resume of an earlier watch of the same keys, to go on behind that update. */
   resume?: Uint8Array | undefined;
   omitValues?: boolean | undefined;
-  /** Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes seen before. */
+  /** Deliver every change once caught up, or fail with HISTORY_LOST. Implies `sameHistory`. */
   strict?: boolean | undefined;
+  /** Fail with HISTORY_LOST if the cluster may lack changes that the watch has seen. */
+  sameHistory?: boolean | undefined;
+  /**
+   * The loop handles "restart" events. Otherwise it gets deletions with the version 0 in their
+   * place. A watch of a prefix cannot know those if it has `resume`, `fromNow`, or more than 4 MiB
+   * of names, and then fails with HISTORY_LOST.
+   */
+  restarts?: boolean | undefined;
   /** Each update ends at a state that the keys have had, so no transaction is in two of them. */
   atomic?: boolean | undefined;
   /** Milliseconds of an outage after which `onOutage` is called, and called again. */
@@ -34,7 +43,10 @@ export interface WatchOptions {
 }
 
 export interface WatchEvent {
-  /** "restart": forget the keys of `partition` from `key` up to `end`. Those that exist follow. */
+  /**
+   * "restart" comes only with the option `restarts`. Forget the keys of `partition` from `key` up
+   * to `end`. Those that exist follow.
+   */
   kind: "put" | "deleted" | "expired" | "restart";
   key: Buffer;
   value: Buffer;
@@ -73,6 +85,8 @@ const OPTIONS = [
   "resume",
   "omitValues",
   "strict",
+  "sameHistory",
+  "restarts",
   "atomic",
   "onOutage",
 ];
@@ -102,7 +116,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     resume: toBytes("resume", options.resume ?? EMPTY),
     omitValues: toFlag("omitValues", options.omitValues) ?? false,
     progressMs: PROGRESS,
-    strict: toFlag("strict", options.strict) ?? false,
+    strict: toFlag("sameHistory", options.sameHistory) ?? false,
     atomic: toFlag("atomic", options.atomic) ?? false,
     acceptsParts: true,
   };
@@ -133,12 +147,17 @@ export async function* watch(
   options: WatchOptions,
 ): AsyncGenerator<WatchUpdate, void> {
   const request = requestOf(options);
+  const strict = toFlag("strict", options.strict) ?? false;
+  const restarts = toFlag("restarts", options.restarts) ?? false;
+  const filter = new WatchFilter(request, { strict, restarts });
+  request.strict ||= strict;
+  request.resume = nodeToken(request.resume);
   const { timeout } = engine.budget(options);
   const budget = engine.budget({ signal: options.signal, timeout: Infinity });
   const pool = engine.watchPool();
   const stopLearning = pool.nodes.keepLearning();
   try {
-    yield* new Session(pool.nodes, request, budget, timeout, options.onOutage).run();
+    yield* new Session(pool.nodes, request, filter, budget, timeout, options.onOutage).run();
   } finally {
     stopLearning();
     pool.watches--;
@@ -155,6 +174,7 @@ class Session {
   constructor(
     private readonly nodes: Nodes,
     private readonly request: pb.WatchRequest,
+    private readonly filter: WatchFilter,
     private readonly budget: Budget,
     private readonly timeout: number,
     private readonly onOutage: WatchOptions["onOutage"],
@@ -208,7 +228,7 @@ class Session {
         if (next.value.more) continue;
         const { resume, caughtUp } = next.value;
         this.#onUpdate(resume, caughtUp || now() - calledAt >= STEADY_AFTER);
-        yield toUpdate(events, next.value);
+        yield this.filter.apply(toUpdate(events, next.value));
         events = [];
       }
     } finally {

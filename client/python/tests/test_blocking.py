@@ -132,6 +132,22 @@ def test_a_watch_keeps_only_its_latest_position(
     assert sizes[199] - sizes[0] < 50 * mebibyte
 
 
+def test_a_new_loop_does_not_skip_the_update_that_has_failed_a_watch(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    restart = kvd.Event("restart", b"", b"", 0, None, 0, True, b"")
+    updates = iter([kvd.Update(events, b"token", True, 0) for events in ([restart], [])])
+
+    async def next_update(*_: object) -> kvd.Update:
+        return next(updates)
+
+    monkeypatch.setattr("kvd._core.watch.Session.next", next_update)
+    watch = client.watch(key, resume=b"token")
+    for _ in range(2):
+        with pytest.raises(kvd.RefusedError, match="restarts=True"):
+            next(watch.updates())
+
+
 def test_a_watch_reports_an_outage_that_lasts(dead: str) -> None:
     def give_up(error: kvd.Error) -> None:
         raise error

@@ -20,13 +20,10 @@ def turn(caller: Caller) -> None:
 
 
 def _reads(watch: Call) -> Iterator[Call]:
-    """A restart does not name its keys, so the states behind one are not judged."""
     state: dict[str, str] = {}
     begin = 0
     for note in watch.answer["notes"]:
         for event in note.get("events", []):
-            if event["kind"] == "restart":
-                return
             state[event["key"]] = event.get("value", "")
         begin = watch.begin if note.get("caught_up") else begin
         if note.get("resume"):

@@ -281,11 +281,15 @@ class Client(Operations):
         values: bool = True,
         strict: bool = False,
         atomic: bool = False,
+        restarts: bool = False,
+        same_history: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
         refuse_generators(on_outage=on_outage)
-        request = watch_request(prefix, key, from_now, resume, values, strict, atomic)
-        return Watch(self._caller, request, on_outage)
+        request = watch_request(
+            prefix, key, from_now, resume, values, strict or same_history, atomic
+        )
+        return Watch(self._caller, request, on_outage, strict=strict, restarts=restarts)
 
     def mirror(
         self,

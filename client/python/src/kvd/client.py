@@ -317,6 +317,8 @@ class Client:
         values: bool = True,
         strict: bool = False,
         atomic: bool = False,
+        restarts: bool = False,
+        same_history: bool = False,
         on_outage: OnError | None = None,
     ) -> Watch:
         """Follows a prefix or a key: first what exists, unless `from_now`, and then the changes.
@@ -324,13 +326,22 @@ class Client:
         The watch goes on through any outage. One that lasts is reported to `on_outage`, which may
         raise to end the loop, or else to the logger "kvd".
 
-        If the cluster may lack changes that the watch has seen, a `strict` watch is refused with
-        HISTORY_LOST instead of restarting. An `atomic` watch ends each of its `updates` at a state
-        that the keys have had.
+        A watch reports every deletion, or raises `RefusedError` with the reason HISTORY_LOST. That
+        can happen after a long absence, if the watch of a prefix has `resume`, `from_now`, or more
+        than 4 MiB of names. With `restarts` the loop gets "restart" events instead, and must handle
+        them.
+
+        A `strict` watch delivers every change once it has caught up, or raises HISTORY_LOST. With
+        `same_history` changes may be merged, but the watch raises that error if the cluster may
+        lack changes that it has seen. `strict` implies `same_history`.
+
+        An `atomic` watch ends each of its `updates` at a state that the keys have had.
         """
         _refuse_async(on_outage=on_outage)
-        request = watch_request(prefix, key, from_now, resume, values, strict, atomic)
-        return Watch(self._caller, request, on_outage)
+        request = watch_request(
+            prefix, key, from_now, resume, values, strict or same_history, atomic
+        )
+        return Watch(self._caller, request, on_outage, strict=strict, restarts=restarts)
 
     def mirror(
         self,

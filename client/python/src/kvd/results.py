@@ -46,8 +46,9 @@ class Outcome:
 class Event:
     """A change of a key, or a key of the first state.
 
-    A "restart" says that the watch was away for too long. Forget the keys of `partition` from `key`
-    up to `end`. Those that still exist follow as puts.
+    Only a watch with `restarts` gets a "restart", when it was away for too long. Forget the keys of
+    `partition` from `key` up to `end`. Those that still exist follow as puts. Other watches get
+    deletions with the version 0 instead.
     """
 
     kind: Literal["put", "deleted", "expired", "restart"]

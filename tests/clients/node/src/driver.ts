@@ -56,6 +56,8 @@ interface Request {
   start?: string;
   end?: string;
   strict?: boolean;
+  restarts?: boolean;
+  same_history?: boolean;
   from_now?: boolean;
   resume?: string;
   wait_ms: number;
@@ -245,6 +247,8 @@ const watch: Handler = async (client, request, call) => {
     prefix: maybeBytes(request.prefix),
     key: maybeBytes(request.key),
     strict: request.strict,
+    restarts: request.restarts,
+    sameHistory: request.same_history,
     atomic: request.atomic,
     fromNow: request.from_now,
     resume: maybeBytes(request.resume),

@@ -8,7 +8,7 @@ from typing import Any
 from google.protobuf.message import DecodeError
 from grpc import StatusCode
 
-from ..errors import Error, UnreachableError
+from ..errors import Error, RefusedError, UnreachableError
 from ..results import Event, Update
 from ..v1 import kv_pb2 as pb
 from . import callbacks
@@ -20,6 +20,7 @@ from .nodes import Connection, Nodes, NoGreetingError
 from .retry import jitter
 from .runtime import CallError, DisconnectedError, Stream, now
 from .status import translate
+from .watch_filter import WatchFilter, node_token
 
 _SILENCE = 3.0
 _HANDSHAKE = 1.0
@@ -34,7 +35,7 @@ def watch_request(
     from_now: bool = False,
     resume: bytes | None = None,
     values: bool = True,
-    strict: bool = False,
+    same_history: bool = False,
     atomic: bool = False,
 ) -> pb.WatchRequest:
     if key is not None and prefix:
@@ -46,7 +47,7 @@ def watch_request(
         omit_values=not values,
         progress_ms=1000,
         accepts_parts=True,
-        strict=strict,
+        strict=same_history,
         atomic=atomic,
     )
     setattr(request, "from", request.FROM_NOW if from_now else request.FROM_STATE)
@@ -99,7 +100,8 @@ class Session:
         self.closed = caller.runtime.signal()
         self._caller = caller
         self._request = request
-        self._resume = request.resume  # A message keeps the memory of every value that it had.
+        # A message keeps the memory of every value that it had.
+        self._resume = node_token(request.resume)
         self._timeout = timeout
         self._calls: list[_Call] = []  # At most one. Whoever pops it ends it.
         self._call_at = 0.0
@@ -234,12 +236,20 @@ class Session:
 
 
 class BaseWatch:
-    """A session that reports outages instead of raising them."""
+    """A session that reports outages instead of raising them, and filters its updates."""
 
     def __init__(
-        self, caller: Caller, request: pb.WatchRequest, on_outage: Callable[[Error], object] | None
+        self,
+        caller: Caller,
+        request: pb.WatchRequest,
+        on_outage: Callable[[Error], object] | None,
+        *,
+        strict: bool,
+        restarts: bool,
     ) -> None:
         self._session = Session(caller, request, min(caller.settings.timeout, _REPORT_WITHIN))
+        self._filter = WatchFilter(request, strict=strict, restarts=restarts)
+        self._refusal: RefusedError | None = None  # The filter's error, which ends the watch.
         self._on_outage = on_outage or log_error
         self._needs_start = getattr(request, "from") == request.FROM_NOW and not request.resume
         self._updates: deque[Update] = deque()
@@ -270,6 +280,19 @@ class BaseWatch:
         return None if self._session.closed.is_set else self._events.popleft()
 
     async def _fetch(self) -> Update | None:
+        if self._refusal and not self._session.closed.is_set:
+            raise self._refusal  # The session is behind the refused update, and would skip it.
+        update = await self._outlast_outages()
+        try:
+            if update:
+                self._filter.apply(update)
+        except RefusedError as refusal:
+            self._refusal = refusal
+            self._session.hang_up()
+            raise
+        return update
+
+    async def _outlast_outages(self) -> Update | None:
         while True:
             try:
                 return await self._session.next()

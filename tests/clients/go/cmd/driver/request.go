@@ -25,7 +25,8 @@ type request struct {
 	RecordAttempts       bool   `json:"record_attempts"`
 	Total                *int64 `json:",string"`
 	Guard, Snapshot      *int
-	Atomic               bool
+	Atomic, Restarts     bool
+	SameHistory          bool `json:"same_history"`
 	RecordUpdates        bool `json:"record_updates"`
 	Amount               json.Number
 	Gated                bool

@@ -207,7 +207,7 @@ func (c *call) scanPage(ctx context.Context, client *kvd.Client) (object, error)
 }
 
 func (c *call) watch(client *kvd.Client) error {
-	options := kvd.WatchOptions{Strict: c.Strict,
+	options := kvd.WatchOptions{Strict: c.Strict, Restarts: c.Restarts, SameHistory: c.SameHistory,
 		Prefix: string(c.Prefix), Key: string(c.Key), FromNow: c.FromNow, Resume: c.Resume}
 	watch := client.Watch
 	if c.Atomic {
