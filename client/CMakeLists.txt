@@ -12,7 +12,7 @@ kvd_module(client EXCEPTIONS
           engine/core.cc engine/discovery.cc engine/pipeline_core.cc engine/pipeline_stream.cc
           engine/pipeline_streams.cc
           engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
-          engine/send_window.cc engine/write_ids.cc
+          engine/restart.cc engine/send_window.cc engine/watch_filter.cc engine/write_ids.cc
           net/connection.cc net/credentials.cc net/dial.cc net/endpoint_list.cc net/failover.cc
           net/fork.cc net/handshake.cc net/seal.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable

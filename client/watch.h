@@ -56,12 +56,21 @@ struct WatchOptions {
   // and a watcher that has never reached a node says so once on stderr.
   std::optional<Duration> timeout{};
 
-  // Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes that the watcher
-  // has seen: it was started from old copies of its data, or is another cluster.
+  // Deliver every change once the watcher has caught up, or fail with HISTORY_LOST. This implies
+  // `same_history`.
   bool strict = false;
 
   // Each update ends at a state that the keys have had, so a transaction is never in two updates.
   bool atomic = false;
+
+  // The program handles kRestart. Otherwise it gets deletions with the version 0 in its place. A
+  // watcher of a prefix cannot know those if it has `resume`, `from_now`, or more than 4 MiB of
+  // names, and then fails with HISTORY_LOST.
+  bool restarts = false;
+
+  // Fail with HISTORY_LOST if the cluster may lack changes that the watcher has seen: it was
+  // started from old copies of its data, or is another cluster.
+  bool same_history = false;
 };
 
 struct WatchEvent {
@@ -70,16 +79,16 @@ struct WatchEvent {
     kDeleted,
     kExpired,  // The key was removed because its time was up.
 
-    // The watcher was away for longer than the log of `partition` reaches, or has seen changes that
-    // the cluster has lost. Forget the keys of that partition from `key` up to `end`. Those that
-    // exist follow as puts in the same update.
+    // Only with WatchOptions::restarts. The watcher was away for longer than the log of `partition`
+    // reaches, or has seen changes that the cluster has lost. Forget the keys of that partition
+    // from `key` up to `end`. Those that exist follow as puts in the same update.
     kRestart,
   };
 
   Kind kind = Kind::kPut;
   std::string key{};
   std::string value{};
-  Version version = 0;           // Grows with each event of a key, except after kRestart.
+  Version version = 0;           // Grows with each event of a key, except at a restart.
   UnixMillis expires_at_ms = 0;  // 0: the key does not expire.
   PartitionId partition{};
 
@@ -123,9 +132,10 @@ class Watcher {
   Watcher& operator=(Watcher&&) noexcept;
   ~Watcher();
 
-  // Waits for the next update. Fails at once if a node refuses the watch for good, and with the
-  // latest cause if no node has served it for WatchOptions::timeout. After any error the next call
-  // goes on where the last update ended; IsOutage() says whether that is worth while.
+  // Waits for the next update. Fails at once with HISTORY_LOST or if a node refuses the watch for
+  // good, and with the latest cause if no node has served it for WatchOptions::timeout. After any
+  // error the next call goes on where the last update ended; IsOutage() says whether that is worth
+  // while.
   Result<WatchUpdate> Next();
 
   // Like Next(), but returns nullopt after `wait`. Connecting may take up to two seconds longer.

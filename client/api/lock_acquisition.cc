@@ -128,7 +128,7 @@ class Acquisition {
   Result<bool> Watch(Duration wait) {
     if (!watcher_) {
       watcher_.emplace(client_, WatchedKeys{.key = lease_.key},
-                       WatchOptions{.timeout = kOutageAfter});
+                       WatchOptions{.timeout = kOutageAfter, .restarts = true});
       holder_.reset();
       cluster_time_.reset();
     }

@@ -23,7 +23,7 @@ class MirrorCore {
       : client_(std::move(client)),
         keys_{std::move(prefix)},
         options_(std::move(options)),
-        watcher_(client_, keys_, {.atomic = options_.atomic}),
+        watcher_(client_, keys_, {.atomic = options_.atomic, .restarts = true}),
         table_(options_.atomic) {}
 
   ~MirrorCore() {
@@ -84,7 +84,7 @@ class MirrorCore {
   }
 
   void BeginAnew() ABSL_LOCKS_EXCLUDED(mu_) {
-    watcher_ = Watcher(client_, keys_, {.atomic = options_.atomic});
+    watcher_ = Watcher(client_, keys_, {.atomic = options_.atomic, .restarts = true});
     const absl::MutexLock lock(&mu_);
     table_.BeginAnew();
   }

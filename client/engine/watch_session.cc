@@ -54,15 +54,16 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
       least_silence_(std::max(kLeastSilence, 3 * std::min(options.progress, kMostProgress))),
       refuses_parts_(!accepts_parts && !options.omit_values),
       invalid_(WhyInvalid(keys, options)),
+      filter_(keys, options),
       random_(DrawClientNumber()),
       most_silence_(least_silence_) {
   request_.set_prefix(std::move(keys.prefix));
   request_.set_key(std::move(keys.key).value_or(""));
   request_.set_from(options.from_now ? v1::WatchRequest::FROM_NOW : v1::WatchRequest::FROM_STATE);
-  request_.set_resume(std::move(options.resume));
+  request_.set_resume(NodeToken(std::move(options.resume)));
   request_.set_omit_values(options.omit_values);
   request_.set_accepts_parts(true);
-  request_.set_strict(options.strict);
+  request_.set_strict(options.strict || options.same_history);
   request_.set_atomic(options.atomic);
   request_.set_progress_ms(static_cast<uint32_t>(Milliseconds(options.progress)));
 }
@@ -76,11 +77,14 @@ Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
     if (stream_) {
       auto next = stream_->Next(std::min(until, SteadyNow() + most_silence_ - stream_->silence()));
       if (next.ok() && *next) {
-        if (auto refusal = CheckParts(**next)) {
+        auto refusal = CheckParts(**next);
+        if (!refusal) refusal = filter_.Check(**next);
+        if (refusal) {
           stream_.reset();  // The next call resumes before this update, so it skips no event.
           return *std::move(refusal);
         }
         OnUpdate(**next);
+        filter_.Apply(**next);
         return next;
       }
       failure = next.ok() ? CheckSilence() : next.error();

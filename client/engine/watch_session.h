@@ -10,6 +10,7 @@
 #include <set>
 
 #include "client/engine/cluster_guard.h"
+#include "client/engine/watch_filter.h"
 #include "client/engine/watch_stream.h"
 #include "client/net/failover.h"
 #include "client/result.h"
@@ -45,6 +46,7 @@ class WatchSession {
   const Duration least_silence_;
   const bool refuses_parts_;
   std::optional<Error> invalid_;  // Why no node would accept the request.
+  WatchFilter filter_;
   v1::WatchRequest request_;
   Random random_;
 

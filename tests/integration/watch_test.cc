@@ -74,7 +74,7 @@ TEST(WatchFaultsTest, NothingIsMissedWhileNodesAreKilledFreezeJoinAndLeave) {
   KnownWrites writes(ClientOfAll(cluster));
   writes.Await(50);
   KeptWatch at_first(ClientOfAll(cluster, 1));
-  KeptWatch at_second(ClientOfAll(cluster, 2), {.from_now = true});
+  KeptWatch at_second(ClientOfAll(cluster, 2), /*from_now=*/true);
   const auto mirror = client::Mirror::Open(ClientOfAll(cluster, 3), "w/");
   ASSERT_TRUE(mirror.ok()) << mirror.error().message;
   at_second.AwaitCaughtUp();
@@ -205,7 +205,7 @@ TEST(WatchTest, AWatchNoticesThatTheClusterWentBackInTime) {
 
   client::Watcher strict(cluster.ClientOf(1), mode, {.resume = token, .strict = true});
   EXPECT_EQ(strict.Next().error().reason, Reason::kHistoryLost);
-  client::Watcher watcher(cluster.ClientOf(1), mode, {.resume = token});
+  client::Watcher watcher(cluster.ClientOf(1), mode, {.resume = token, .restarts = true});
   const auto events = NextEvents(watcher);
   ASSERT_EQ(events.size(), 2U);
   EXPECT_EQ(events[0].kind, client::WatchEvent::Kind::kRestart);

@@ -96,7 +96,8 @@ Result<client::WatchUpdate> CopyMonitor::CatchUp(CopySide& side, const std::stri
                            .resume = token,
                            .omit_values = true,
                            .timeout = kWatchTick,
-                           .strict = true});
+                           .restarts = true,
+                           .same_history = true});
   while (true) {
     auto next = watcher.NextWithin(kWatchTick);
     if (next.ok() && *next && (*next)->caught_up) return **std::move(next);

@@ -78,7 +78,7 @@ class CopyMonitor {
   // A reader that waits through the outages of `side`.
   [[nodiscard]] WholeKeyReader ReaderOf(CopySide& side);
 
-  // Follows a strict watch from `token`, or from now if that is empty, and drops its events.
+  // Watches with `same_history` from `token`, or from now if that is empty, and drops its events.
   // Returns the first update that has caught up.
   Result<client::WatchUpdate> CatchUp(CopySide& side, const std::string& prefix,
                                       const std::string& token);

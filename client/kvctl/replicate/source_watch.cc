@@ -21,7 +21,8 @@ Result<std::optional<client::WatchUpdate>> SourceWatch::Next(Duration wait) {
 void SourceWatch::Rewind(std::string token) {
   token_ = std::move(token);
   watch_.emplace(monitor_.source().session, client::WatchedKeys{.prefix = prefix_},
-                 client::WatchOptions{.resume = token_, .strict = true}, monitor_.source().outage);
+                 client::WatchOptions{.resume = token_, .same_history = true},
+                 monitor_.source().outage);
 }
 
 Result<> SourceWatch::Confirm() {

@@ -1,4 +1,4 @@
-// The watch of a copy's source. It is strict, so it fails with HISTORY_LOST before it reports
+// The watch of a copy's source. With `same_history`, it fails with HISTORY_LOST before it reports
 // anything of a source that has lost changes which the token has seen.
 //
 // Threading: confined to the main thread.

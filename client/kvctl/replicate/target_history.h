@@ -1,6 +1,6 @@
 // Notices that the target of a copy has lost writes that it had acknowledged.
 //
-// A *mark* is the token of a strict watch on the target. It stands for all writes that were
+// A *mark* is the token of a `same_history` watch on the target. It stands for all writes that were
 // acknowledged before it was taken, and the target refuses it if it has lost one of them. The watch
 // is of a prefix that is hardly used, inside that of the copy, so it needs no further right.
 //

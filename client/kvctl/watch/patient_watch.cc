@@ -13,6 +13,7 @@ PatientWatch::PatientWatch(Session& session, client::WatchedKeys keys, client::W
                            OutageNotes& outage)
     : session_(session), keys_(std::move(keys)), options_(std::move(options)), outage_(outage) {
   options_.timeout = std::chrono::milliseconds(100);  // OutageNotes decides what is worth a word.
+  options_.restarts = true;
 }
 
 Result<std::optional<client::WatchUpdate>> PatientWatch::Next(Duration wait) {

@@ -1,6 +1,8 @@
 // A watch that goes on through outages. It learns the nodes of the cluster at its start and once a
 // minute, so that it outlives the nodes that the user has named.
 //
+// Its caller must handle restarts, because a Watcher that is opened anew knows no keys.
+//
 // Threading: confined to the main thread.
 #pragma once
 

@@ -128,7 +128,7 @@ def interrupt(_number: int, _frame: object) -> None:
 def main() -> int:
     for topic in ("operations", "scans", "bad_input", "retries", "transactions", "watches", "locks",
                   "collections", "connections", "snapshots", "ranges", "whole_changes", "sessions",
-                  "clusters", "members", "overload", "web"):
+                  "clusters", "members", "overload", "watch_gaps", "web"):
         importlib.import_module(f"{topic}_test")
     names, scenarios = parse_arguments()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # A driver that hangs gets SIGABRT.

@@ -8,6 +8,7 @@
   mock_node.py reserving   see ReservingNode
   mock_node.py shedding    see SheddingNode
   mock_node.py breaking    see SheddingNode
+  mock_node.py forgetful   see ForgetfulNode
   mock_node.py stalling    see StallingNode
   mock_node.py refusing    see NodeOfTwo, as for `holding` and `stuck`
 
@@ -172,6 +173,52 @@ class SheddingNode(Node):
         await_end(context)
 
 
+class ForgetfulNode(Node):
+    """Sends a watch the script that its prefix or key names, such as "pages/".
+
+    A token is the number of updates before it. `from_now` leaves out the first update.
+    """
+
+    def service(self, details: Any) -> Any:
+        if details.method.endswith("/Watch"):
+            return grpc.unary_stream_rpc_method_handler(self._watch)
+        return super().service(details)
+
+    def _watch(self, data: bytes, context: Any) -> Iterator[bytes]:
+        request = dict(fields(data))
+        prefix = request.get(1, b"") + request.get(4, b"")
+        begin = int(request.get(3, request.get(2) == 2))
+        for number, events in enumerate(self._script(prefix)[begin:], begin + 1):
+            is_caught_up = number > 1 or not prefix.endswith(b"merged/")
+            yield encode({1: events, 3: str(number), 4: is_caught_up, 6: IDENTITY})
+        await_end(context)
+
+    @staticmethod
+    def _script(prefix: bytes) -> list[list[Message]]:
+        def put(key: str, partition: int = 0, catching_up: bool = True) -> Message:
+            return {1: 1, 2: prefix + key.encode(), 4: 1, 6: partition, 7: catching_up}
+
+        def deleted(key: str) -> Message:
+            return {1: 2, 2: prefix + key.encode(), 4: 2}
+
+        def restart(start: str = "", end: str = "") -> Message:
+            return {1: 4, 2: prefix + start.encode(), 7: True, 8: end and prefix + end.encode()}
+
+        # Each half has 2.2 MiB of names.
+        halves = [[f"{half}{number:03800}" for number in range(600)] for half in "xy"]
+        older, newer = ([put(key, partition=1) for key in half] for half in halves)
+        return {
+            b"pages": [[*map(put, "abcdef"), put("g", partition=1)], [deleted("f")],
+                       [restart(end="c"), put("a"), put("h", partition=1)],
+                       [restart("c"), put("d"), restart("d")], [put("end")]],
+            b"one": [[put("")], [restart()], [restart()], [restart(), put("")]],
+            b"many": [[put("a")], older, newer, [restart()]],
+            b"replaced": [[put("a")], older, older,
+                          [deleted(key) | {6: 1} for key in halves[0]], newer, [restart()]],
+            b"merged": [[put("a")], [put("b")], [put("c", catching_up=False)], [put("d")]],
+        }[prefix.split(b"/")[-2]]
+
+
 class OldNode(Node):
     """Is at feature level 9. It answers only the calls of a handshake, and refuses all others."""
 
@@ -298,7 +345,7 @@ def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
         return [NodeOfTwo(kind, name, addresses) for name in ("n1", "n2")]
     kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
              "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode,
-             "old": OldNode}
+             "old": OldNode, "forgetful": ForgetfulNode}
     return [kinds.get(kind, Node)(kind, addresses[0])]
 
 

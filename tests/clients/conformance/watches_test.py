@@ -152,15 +152,16 @@ def a_watch_that_is_turned_away_does_not_reconnect_in_a_tight_loop(stage: Stage)
 
 
 @scenario()
-def the_map_drops_keys_that_were_deleted_during_a_long_absence(stage: Stage) -> None:
+def a_watch_and_the_map_drop_keys_that_were_deleted_during_a_long_absence(stage: Stage) -> None:
     stage.open()
     before = {f"{kind}/{number}": "1" for kind in ("gone", "kept") for number in range(20)}
 
     @stage.each
-    def watches(me: Player) -> Request:
+    def watches(me: Player) -> list[Request]:
         me.ok("transact", items=[{"action": "put", "key": key, "value": "1"} for key in before])
         me.ok("mirror", prefix="")
-        return watch(me, prefix="")
+        return [watch(me, prefix=""), watch(me, prefix="", restarts=True),
+                watch(me, prefix="", strict=True)]
 
     stage.nodes.hide()
     stage.each(lambda me: stage.nodes.kvctl("del", "--prefix", me.space + "gone/", "--yes"))
@@ -170,6 +171,11 @@ def the_map_drops_keys_that_were_deleted_during_a_long_absence(stage: Stage) -> 
 
     @stage.each
     def _(me: Player) -> None:
-        watches[me].await_notes("a restart", lambda notes: any(
+        plain, asking, strict = watches[me]
+        asking.await_notes("a restart", lambda notes: any(
             event["kind"] == "restart" for event in events_of(notes)))
+        for number in range(20):
+            await_event(plain, f"deleted gone/{number}")
+        expect_equal({event["kind"] for event in events_of(plain.notes)}, {"put", "deleted"})
+        expect_equal(strict.error("refused").get("reason"), "HISTORY_LOST")
         await_mirrored(me, {key: "1" for key in before if key.startswith("kept")})

@@ -410,7 +410,9 @@ Driver::Answer Driver::Watch(const Client& client, const Json& request) {
                           {.from_now = request.value("from_now", false),
                            .resume = BytesOf(request, "resume"),
                            .strict = request.value("strict", false),
-                           .atomic = request.value("atomic", false)});
+                           .atomic = request.value("atomic", false),
+                           .restarts = request.value("restarts", false),
+                           .same_history = request.value("same_history", false)});
   while (!IsSignalled(request)) {
     const auto update = watcher.NextWithin(milliseconds(50));
     if (!update.ok() && !IsOutage(update.error())) return update.error();

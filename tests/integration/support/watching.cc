@@ -102,9 +102,9 @@ const TrueKeys& KnownWrites::Stop() {
   return truth_;
 }
 
-KeptWatch::KeptWatch(const client::Client& client, const client::WatchOptions& options)
-    : from_now_(options.from_now),
-      watcher_(client, {.prefix = "w/"}, options),
+KeptWatch::KeptWatch(const client::Client& client, bool from_now)
+    : from_now_(from_now),
+      watcher_(client, {.prefix = "w/"}, {.from_now = from_now, .restarts = true}),
       thread_([this](const std::stop_token& stop) {
         while (!stop.stop_requested()) {
           const auto update = watcher_.NextWithin(std::chrono::milliseconds(20));
@@ -145,7 +145,7 @@ size_t KeptWatch::Count(SeenEvent::Kind kind, bool catching_up) const {
 
 std::string KeptWatch::Judge(const client::Client& client, const TrueKeys& truth) {
   Stop();
-  watcher_ = client::Watcher(client, {.prefix = "w/"}, {.resume = token_});
+  watcher_ = client::Watcher(client, {.prefix = "w/"}, {.resume = token_, .restarts = true});
   do {
     const auto update = watcher_.Next();
     if (!update.ok()) return update.error().message;

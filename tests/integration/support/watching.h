@@ -69,7 +69,7 @@ class KnownWrites {
 
 class KeptWatch {
  public:
-  KeptWatch(const client::Client& client, const client::WatchOptions& options = {});
+  explicit KeptWatch(const client::Client& client, bool from_now = false);
 
   void AwaitCaughtUp() const;
 
