@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/engine/restart.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/large_string.h"
 #include "client/kvctl/bulk/whole_key.h"
@@ -66,7 +67,7 @@ std::string WarningOf(const ToldKeys::ClusterChange& change) {
   if (!keys.empty()) text += fmt::format(", which lacks {}:", Plural(keys.size(), "key"));
   for (size_t i = 0; i < std::min(keys.size(), kKeysInWarning); ++i) text += " " + ShowKey(keys[i]);
   if (keys.size() > kKeysInWarning) text += " and more";
-  if (!keys.empty()) text += ". The command gets no deletion for that";
+  if (!keys.empty()) text += ". No deletion is reported for that";
   return text + ". If this is the wrong cluster, check the endpoints";
 }
 
@@ -86,8 +87,8 @@ class WatchRun {
         range_{.prefix = keys.prefix},
         told_({.keys = keys,
                .has_values = !options.omit_values,
-               .remembers_keys = command_ != nullptr,
-               .tells_restarts = command_ == nullptr || line.Has("restarts"),
+               .remembers_keys = command_ != nullptr || !line.Has("restarts"),
+               .tells_restarts = line.Has("restarts"),
                .begins_with_state = !options.from_now && options.resume.empty(),
                .has_token = !options.resume.empty()}),
         watch_(session, std::move(keys), std::move(options), outage_) {}
@@ -144,7 +145,7 @@ class WatchRun {
   }
 
   Result<> Print(const client::WatchUpdate& update) {
-    KVD_RETURN_IF_ERROR(told_.is_blank() ? PrintAll(update.events) : TellNews(update));
+    KVD_RETURN_IF_ERROR(TellNews(update));
     return is_atomic_ && !update.events.empty() ? PrintLines(EndOfUpdateLine(style_)) : Ok();
   }
 
@@ -194,29 +195,33 @@ class WatchRun {
   }
 
   Result<> TellNews(const client::WatchUpdate& update) {
-    for (std::span rest(update.events); !rest.empty(); rest = rest.subspan(1)) {
-      KVD_RETURN_IF_ERROR(Tell(rest));
+    if (command_ == nullptr && told_.CanTellAll(update.events)) {
+      KVD_RETURN_IF_ERROR(PrintAll(update.events));
+    } else {
+      for (std::span rest(update.events); !rest.empty(); rest = rest.subspan(1)) {
+        KVD_RETURN_IF_ERROR(Tell(rest));
+      }
     }
     if (update.caught_up) KVD_RETURN_IF_ERROR(SettleDoubts());
     told_.OnUpdateDone(update.caught_up);
-    if (update.caught_up && command_ != nullptr) {
+    if (update.caught_up) {
       if (const auto change = told_.TakeClusterChange()) {
         session_.Warn("CLUSTER_CHANGED", WarningOf(*change));
       }
-    }
-    if (told_.may_have_missed_deletions() && !std::exchange(has_warned_of_deletions_, true)) {
-      session_.Warn(
-          "DELETIONS_UNKNOWN",
-          "the watch had to read its keys anew, and does not remember all keys that the "
-          "command has, so the command may have missed deletions; compare with kvctl keys. "
-          "To avoid this, let the command handle the event restart, and add --restarts");
     }
     return Ok();
   }
 
   // Tells what the first of `events` means to the reader.
   Result<> Tell(std::span<const client::WatchEvent> events) {
-    for (const client::WatchEvent& event : told_.NewsOf(events)) {
+    const std::vector<client::WatchEvent> news = told_.NewsOf(events);
+    if (told_.may_have_missed_deletions()) {
+      return client::UnknownDeletions(
+          events.front(),
+          "discard what the reader has of these keys and watch again without --from-now and with a "
+          "new --resume file, or let it handle the event restart and add --restarts");
+    }
+    for (const client::WatchEvent& event : news) {
       if (is_atomic_ && command_ != nullptr) {
         collected_ += EventLine(event, style_);
         told_.OnTold(event);
@@ -297,11 +302,15 @@ class WatchRun {
     for (const client::WatchEvent& event : events) lines += EventLine(event, style_);
     uint64_t end = printed_bytes_;
     Result<> printed = PrintLines(lines);
-    if (printed.ok() || resume_ == nullptr || !session_.IsOutOfTime()) return printed;
+    if (printed.ok() && !told_.is_blank()) {
+      for (const client::WatchEvent& event : events) told_.OnTold(event);
+    }
+    if (printed.ok() || resume_ == nullptr) return printed;
+    const bool has_reader = session_.IsOutOfTime();
     for (const client::WatchEvent& event : events) {
       end += EventLine(event, style_).size();
       if (end > printed_bytes_) break;
-      told_.OnTold(event);
+      has_reader ? told_.OnTold(event) : told_.OnPerhapsTold(event);
     }
     if (!told_.is_blank()) session_.Report(resume_->OnTold());
     return printed;
@@ -346,7 +355,6 @@ class WatchRun {
   bool was_caught_up_ = false;
   bool has_ever_caught_up_ = false;
   bool has_had_events_ = false;
-  bool has_warned_of_deletions_ = false;
 };
 
 Result<> WatchKeys(Session& session, const CommandLine& line) {
@@ -355,9 +363,6 @@ Result<> WatchKeys(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(client::WatchedKeys keys, WatchedKeysOf(line));
   if (line.Has("exec") && line.Value("exec")->empty()) {
     return UsageFailure("--exec: the command is empty; give one, as in --exec ./reload.sh");
-  }
-  if (line.Has("restarts") && !line.Has("exec")) {
-    return UsageFailure("--restarts goes with --exec; the printed lines always have restarts");
   }
   if (line.Has("accept-parts") && !line.Has("exec")) {
     return UsageFailure("--accept-parts goes with --exec; the printed lines always have such keys");
@@ -387,15 +392,14 @@ CommandSpec WatchCommand() {
           .more =
               "Prints a line per event: put, deleted or expired, a tab, the key, and for a put\n"
               "a tab and the value. The keys that exist come first. A slow reader gets the\n"
-              "newest state of a key instead of every change. After a long absence, restart\n"
-              "names a partition and a range whose keys follow anew.\n"
+              "newest state of a key instead of every change. Every deletion is reported, or\n"
+              "the watch ends with rc 10: after a long absence, with over 4 MiB of names. With\n"
+              "--restarts it goes on, and restart names a range whose keys follow anew.\n"
               "\n"
               "--exec runs COMMAND with sh, once per event and in order. The value is on\n"
               "standard input. KVCTL_WATCH_EVENT, KVCTL_WATCH_KEY and KVCTL_WATCH_VERSION have\n"
               "the rest. A key with a NUL byte is in hex, and KVCTL_WATCH_ENCODING is then hex.\n"
               "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
-              "Instead of a restart, COMMAND gets the keys that were changed or deleted.\n"
-              "For more than 4 MiB of names, let it handle restart, and add --restarts.\n"
               "A large collection of the Redis port has no value, and ends the watch: rc 1.\n"
               "With --accept-parts, COMMAND gets no input for it, and KVCTL_WATCH_HAS_PARTS=1.\n"
               "\n"
@@ -418,7 +422,7 @@ CommandSpec WatchCommand() {
                       {"changes-only", 0, "", "", "without puts that only change the expiry time"},
                       {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
                        "FILE", true},
-                      {"restarts", 0, "", "", "tell COMMAND of restarts, and all their keys"},
+                      {"restarts", 0, "", "", "report restarts, and all their keys"},
                       {"accept-parts", 0, "", "", "run COMMAND for large collections too"},
                       kKeyEncoding}};
 }

@@ -9,13 +9,14 @@
 namespace kvd::kvctl {
 namespace {
 
+using client::BytesOfKnownKey;
+using client::CoveredBy;
 using client::WatchEvent;
 
 constexpr uint8_t kToldFormat = 2;
 constexpr uint64_t kAbsentDigest = 0;
-constexpr uint64_t kForeignDigest = 1;    // Of a put that another cluster has sent.
-constexpr uint64_t kListedDigest = 2;     // Of a key of which only the name is known.
-constexpr size_t kBytesPerKnownKey = 16;  // What Encode() writes beside the key.
+constexpr uint64_t kForeignDigest = 1;  // Of a put that another cluster has sent.
+constexpr uint64_t kListedDigest = 2;   // Of a key of which only the name is known.
 
 uint64_t DigestOfEvent(const WatchEvent& event) {
   ByteWriter fields;
@@ -29,22 +30,6 @@ uint64_t DigestOfEvent(const WatchEvent& event) {
     return kAbsentDigest;
   }
   return Hash64(fields.bytes());
-}
-
-WatchEvent DeletionAt(PartitionId partition, const std::string& key) {
-  return {
-      .kind = WatchEvent::Kind::kDeleted, .key = key, .partition = partition, .catching_up = true};
-}
-
-// The entries of `places` that a restart covers, as a pair of iterators.
-template <typename Map>
-auto CoveredBy(const WatchEvent& restart, Map& places) {
-  const auto first = places.lower_bound({restart.partition, restart.key});
-  if (!restart.end.empty()) {
-    return std::pair(first,
-                     places.lower_bound({restart.partition, std::max(restart.key, restart.end)}));
-  }
-  return std::pair(first, places.lower_bound({PartitionId{restart.partition.value + 1}, ""}));
 }
 
 Uuid ReadClusterId(ByteReader& in) {
@@ -89,6 +74,12 @@ std::vector<WatchEvent> ToldKeys::NewsOf(std::span<const WatchEvent> events) {
   return NewsOfRestart(event, events.subspan(1));
 }
 
+bool ToldKeys::CanTellAll(std::span<const WatchEvent> events) const {
+  if (!ahead_.empty() || !restarts_.empty()) return false;
+  return is_blank() ||
+         std::ranges::count(events, WatchEvent::Kind::kRestart, &WatchEvent::kind) == 0;
+}
+
 bool ToldKeys::IsNews(const WatchEvent& event) {
   const Place place{event.partition, event.key};
   const uint64_t digest = DigestOfEvent(event);
@@ -119,21 +110,14 @@ std::vector<WatchEvent> ToldKeys::NewsOfRestart(const WatchEvent& restart,
     if (told.digest != kAbsentDigest && told.digest != kForeignDigest)
       gone.insert(at->first.second);
   }
-  bool has_the_key = false;
-  for (const WatchEvent& event : following) {
-    if (event.kind == WatchEvent::Kind::kPut && event.partition == restart.partition) {
-      gone.erase(event.key);
-      has_the_key |= options_.keys.key.has_value();
-    }
-  }
-  std::vector<WatchEvent> news;
-  news.reserve(gone.size() + 1);
-  for (const std::string& key : gone) news.push_back(DeletionAt(restart.partition, key));
+  const bool has_the_key =
+      options_.keys.key &&
+      std::ranges::count(following, WatchEvent::Kind::kPut, &WatchEvent::kind) > 0;
   const bool knows_names = knows_all_ || list_ == List::kComplete;
   if (!knows_names && !can_name_key && !has_the_key && !options_.tells_restarts) {
     may_have_missed_deletions_ = true;
   }
-  return news;
+  return client::DeletionsOf(restart, std::move(gone), following);
 }
 
 void ToldKeys::OnTold(const WatchEvent& event) {
@@ -150,6 +134,11 @@ void ToldKeys::OnTold(const WatchEvent& event) {
   Unstrand(event.key);
   ahead_[place] = {.digest = digest, .version = event.version, .is_reached = true};
   digest == kAbsentDigest ? Forget(place) : Remember(place, digest);
+}
+
+void ToldKeys::OnPerhapsTold(const WatchEvent& event) {
+  if (event.kind != WatchEvent::Kind::kPut || stranded_.contains(event.key)) return;
+  Remember({event.partition, event.key}, kListedDigest);
 }
 
 bool ToldKeys::needs_list() const {
@@ -173,8 +162,8 @@ void ToldKeys::OnListed(const client::ScanPage& page, const KeyPlacement& placem
 }
 
 void ToldKeys::Remember(const Place& place, uint64_t digest) {
-  const size_t bytes = known_.contains(place) ? 0 : kBytesPerKnownKey + place.second.size();
-  if (!options_.remembers_keys || known_bytes_ + bytes > kMaxKnownBytes) {
+  const size_t bytes = known_.contains(place) ? 0 : BytesOfKnownKey(place.second);
+  if (!options_.remembers_keys || known_bytes_ + bytes > client::kMaxKnownKeyBytes) {
     knows_all_ = false;
     list_ = options_.remembers_keys ? List::kTooLong : List::kMissing;
     return;
@@ -186,20 +175,20 @@ void ToldKeys::Remember(const Place& place, uint64_t digest) {
 void ToldKeys::Forget(const Place& place) {
   const auto known = known_.find(place);
   if (known == known_.end()) return;
-  known_bytes_ -= kBytesPerKnownKey + place.second.size();
+  known_bytes_ -= BytesOfKnownKey(place.second);
   known_.erase(known);
 }
 
 void ToldKeys::Strand(const std::string& key, const Stranded& origin) {
   if (!options_.remembers_keys || !IsWatched(key)) return;
-  if (stranded_.emplace(key, origin).second) known_bytes_ += kBytesPerKnownKey + key.size();
+  if (stranded_.emplace(key, origin).second) known_bytes_ += BytesOfKnownKey(key);
 }
 
 void ToldKeys::Unstrand(const std::string& key) {
   const auto stranded = stranded_.find(key);
   if (stranded == stranded_.end()) return;
   ahead_.erase({stranded->second.partition, key});  // This cluster may place it elsewhere.
-  known_bytes_ -= kBytesPerKnownKey + key.size();
+  known_bytes_ -= BytesOfKnownKey(key);
   stranded_.erase(stranded);
 }
 
@@ -208,7 +197,7 @@ std::vector<WatchEvent> ToldKeys::Doubts() {
   for (auto& [place, told] : ahead_) {
     if (told.is_reached) continue;
     told.version = 0;
-    doubts.push_back(DeletionAt(place.first, place.second));
+    doubts.push_back(client::DeletionAt(place.first, place.second));
   }
   return doubts;
 }

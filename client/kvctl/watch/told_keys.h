@@ -1,9 +1,10 @@
 // What the reader of a watch has been told about keys: the command of --exec, or a pipe. It decides
 // which events are news to that reader:
 //
-// - A restart becomes what has happened to keys. A known key that does not follow it was deleted,
-//   and a put that the reader knows is left out. If the reader may have keys that are not known
-//   here, it may miss their deletion; see may_have_missed_deletions().
+// - A restart becomes deletions, as in the library (client/engine/restart.h), and a put that the
+//   reader knows is left out. Unlike the library's, these names are saved in the resume file. If
+//   the reader may have keys that are not known here, the watch must end; see
+//   may_have_missed_deletions().
 // - A watch that did not begin with the state is given a *list* of the keys that exist, because the
 //   reader may have them from elsewhere.
 // - A run that ends within an update resumes before that update. What the reader was told of it is
@@ -30,6 +31,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/engine/restart.h"
 #include "client/watch.h"
 #include "common/types.h"
 #include "common/uuid.h"
@@ -38,9 +40,6 @@ namespace kvd::kvctl {
 
 class ToldKeys {
  public:
-  // Further keys are not remembered, so that the resume file stays small.
-  static constexpr size_t kMaxKnownBytes = size_t{4} << 20U;
-
   struct Options {
     client::WatchedKeys keys{};
     bool has_values = true;
@@ -72,6 +71,12 @@ class ToldKeys {
   [[nodiscard]] std::vector<client::WatchEvent> NewsOf(std::span<const client::WatchEvent> events);
   void OnTold(const client::WatchEvent& event);
 
+  // Whether the events of an update may be told as they are, without asking NewsOf().
+  [[nodiscard]] bool CanTellAll(std::span<const client::WatchEvent> events) const;
+
+  // The reader may have got `event`. It will be told again, but its key must be known meanwhile.
+  void OnPerhapsTold(const client::WatchEvent& event);
+
   // Returns a deletion for each key in doubt. Give it to NewsOf() if the key is absent, and
   // otherwise a put of its state. REQUIRES: the update has `caught_up`, and its events are told.
   [[nodiscard]] std::vector<client::WatchEvent> Doubts();
@@ -82,7 +87,7 @@ class ToldKeys {
   void OnUpdateDone(bool caught_up);
 
   // Whether a list of the keys is missing. Give it in pages, between updates, once the watch has
-  // caught up. A list that exceeds kMaxKnownBytes is dropped, and not asked for again.
+  // caught up. A list that exceeds kMaxKnownKeyBytes is dropped, and not asked for again.
   [[nodiscard]] bool needs_list() const;
   void OnListed(const client::ScanPage& page, const KeyPlacement& placement);
 
@@ -101,7 +106,7 @@ class ToldKeys {
   [[nodiscard]] bool Decode(std::string_view bytes);
 
  private:
-  using Place = std::pair<PartitionId, std::string>;
+  using Place = client::PartitionAndKey;
 
   // Stored in the same byte as `knows_all_`, which has the value 1.
   enum class List : uint8_t { kMissing = 0, kComplete = 2, kTooLong = 3 };

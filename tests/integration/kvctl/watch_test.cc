@@ -176,10 +176,35 @@ TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForIt) {
   EXPECT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
 
   const std::string without_names = saved.substr(0, saved.find('\n') + 1);
-  const Process unaware(resume(without_names, {}));
-  ASSERT_TRUE(Says(unaware, "caught up")) << unaware.err();
-  EXPECT_THAT(unaware.err(), HasSubstr("may have missed deletions"));
-  EXPECT_EQ(unaware.out(), "put new w\n");
+  const Finished unaware = RunToEnd(resume(without_names, {}));
+  EXPECT_EQ(unaware.code, 10) << unaware;
+  EXPECT_THAT(unaware.err, HasSubstr("--restarts"));
+  EXPECT_EQ(unaware.out, "");
+}
+
+TEST_F(KvctlWatchTest, AfterALongAbsenceEveryDeletionIsPrintedOrTheWatchFails) {
+  const Cluster small(
+      {.nodes = 1,
+       .partitions = 16,
+       .settings = std::string(Cluster::kQuickStop) + "storage: { write_buffer: 1MiB }\n"});
+  const auto client = small.ClientOf(1);
+  for (const char* key : {"{t}/gone", "{t}/kept"}) ASSERT_TRUE(client.Put(key, "v").ok());
+  UntilCaughtUp(At(small.endpoints(), {"watch", "{t}/", "--resume", token_}));
+  const std::string saved = ReadWholeFile(token_);
+  ASSERT_TRUE(client.Delete("{t}/gone").ok());
+  // This is more than a node keeps in memory, and than many flushes.
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.Put("{t}x", std::string(500'000, 'v')).ok());
+  const auto resume = [&](const std::string& file, std::vector<std::string> words) {
+    WriteWholeFile(token_, file);
+    words.insert(words.begin(), {"watch", "{t}/", "--resume", token_});
+    return At(small.endpoints(), std::move(words));
+  };
+  ASSERT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
+  EXPECT_EQ(UntilCaughtUp(resume(saved, {})), "deleted\t{t}/gone\n");
+
+  const Finished unaware = RunToEnd(resume(saved.substr(0, saved.find('\n') + 1), {}));
+  EXPECT_EQ(unaware.code, 10) << unaware;
+  EXPECT_THAT(unaware.err, HasSubstr("cannot tell which keys were deleted"));
 }
 
 TEST_F(KvctlWatchTest, ACommandFromNowOnKnowsTheNamesOfTheKeysThatExist) {
@@ -191,7 +216,6 @@ TEST_F(KvctlWatchTest, ACommandFromNowOnKnowsTheNamesOfTheKeysThatExist) {
   const Process elsewhere(At(other.endpoints(), watch));
   ASSERT_TRUE(Says(elsewhere, "caught up")) << elsewhere.err();
   EXPECT_THAT(elsewhere.err(), HasSubstr("which lacks 2 keys"));
-  EXPECT_THAT(elsewhere.err(), ::testing::Not(HasSubstr("missed deletions")));
 }
 
 TEST_F(KvctlWatchTest, ASignalEndsTheWatchEvenIfTheCommandSurvivesIt) {

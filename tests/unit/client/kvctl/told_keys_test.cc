@@ -210,10 +210,16 @@ TEST_F(ToldKeysTest, TheDeletionOfAnAbsentKeyIsNoNewsUnlessTheReaderMayHaveIt) {
 
 TEST_F(ToldKeysTest, ItsMemoryIsBoundedAndItSaysWhenThatMatters) {
   for (Version i = 1; i < 1200; ++i) Update({Put(fmt::format("{:4000}", i), i)});
-  EXPECT_LT(told_.Encode().size(), ToldKeys::kMaxKnownBytes + 100);
+  EXPECT_LT(told_.Encode().size(), client::kMaxKnownKeyBytes + 100);
   RunAgain();
   Update({Restart("x")});
   EXPECT_TRUE(told_.may_have_missed_deletions());
+}
+
+TEST_F(ToldKeysTest, APutThatTheReaderMayHaveIsToldAgainOrDeleted) {
+  for (const Event& put : {Put("gone", 1), Put("stays", 2)}) told_.OnPerhapsTold(put);
+  RunAgain();
+  EXPECT_EQ(Update({Restart(), Put("stays", 2)}), "deleted gone=;put stays=v;");
 }
 
 TEST_F(ToldKeysTest, WhatIsCutOffIsNotRead) {
