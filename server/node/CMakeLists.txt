@@ -24,9 +24,10 @@ kvd_module(server/node
           requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc
+          requests/subrequests.cc
           scan/batch_reader.cc scan/read_indexes.cc scan/scan_executor.cc scan/scan_gatherer.cc
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc
-          transactions/coordinator.cc transactions/errands.cc transactions/finisher.cc
+          transactions/coordinator.cc transactions/finisher.cc
           transactions/holds.cc transactions/moment_reader.cc transactions/participant.cc
           transactions/pauses.cc transactions/range_gatherer.cc transactions/range_holds.cc
           transactions/range_reader.cc transactions/shard_parts.cc transactions/transaction_service.cc

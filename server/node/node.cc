@@ -411,6 +411,7 @@ void Node::StartDraining(Instant now) {
 void Node::GiveUp(Instant now) {
   NodeParts& parts = At(now);
   parts.scans.GiveUp();
+  parts.subrequests.Settle();  // Their requests must be in the table to be refused.
   parts.requests.GiveUp();
 }
 

@@ -43,23 +43,21 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       lifecycle(options, std::bind_front(&NodeParts::HealthOfMembers, this), context, effects,
                 outbox, peers, replicas, routes, expiry, requests),
       roll_calls(context, outbox, peers, replicas, digests, table, LastNumber(context)),
-      scans{.inbox = scan_inbox,
-            .indexes = {context, outbox, replicas, digests},
+      scans{.indexes = {context, outbox, replicas, digests},
             .shard_confirmer = {context, effects, peers, replicas, expiry, scans.indexes,
                                 LastNumber(context)},
             .confirmer = {context, effects, scans.shard_confirmer},
             .reader = {context, effects, outbox, replicas, expiry, scans.confirmer},
             .rounds = {context, outbox, peers, replicas, stalls, scans.confirmer, scans.reader,
-                       scan_inbox, LastNumber(context)},
+                       LastNumber(context)},
             .gatherer = {context, effects, routes, admission, cuts, scans.rounds, requests,
-                         scan_inbox},
+                         subrequests},
             .executor = {context, effects, peers, replicas, expiry, locks, cuts, roll_calls,
                          requests}},
-      watches{.answers = answers,
-              .recent = {context, options.recent_event_bytes},
+      watches{.recent = {context, options.recent_event_bytes},
               .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
               .moments = {context, admission, routes, clocks, transactions.range_gatherer()},
-              .clients = {context, effects, admission, requests, watches.moments}} {
+              .clients = {context, effects, admission, subrequests, watches.moments}} {
   requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
                          &transactions.reader(), &transactions.reader(), &transactions, &gets,
                          &gets, &transactions.range_reader()},
@@ -275,6 +273,7 @@ void NodeParts::Beat(Instant now) {
 void NodeParts::Settle() {
   if (!replicas) return;
   if (retention.HasWork()) retention.Settle();
+  is_topology_read_refused = false;
   do {
     gets.ConfirmReads();
     SettleReplicas();
@@ -282,13 +281,15 @@ void NodeParts::Settle() {
     if (scans.rounds.HasWork() && !replicas->HasEffects()) scans.rounds.Settle();
     if (!log_sender.is_idle()) log_sender.Settle();
     if (!snapshots.is_idle()) snapshots.Settle();
-    SettleSystemGroup();
+    if (subrequests.HasWork()) subrequests.Settle();
+    if (!is_topology_read_refused) SettleSystemGroup();
     if (claims.HasWork()) claims.Settle();
     if (transactions.HasWork()) transactions.Settle();
     scans.Settle();
     watches.Settle();
   } while (replicas->HasEffects() || gets.MayConfirm() || scans.HasWork() || watches.HasWork() ||
-           transactions.HasWork() || roll_calls.HasWork() || claims.HasWork());
+           transactions.HasWork() || roll_calls.HasWork() || claims.HasWork() ||
+           subrequests.HasWork());
 }
 
 void NodeParts::SettleReplicas() {
@@ -353,6 +354,27 @@ topology::Health NodeParts::HealthOfMembers() const {
   return health;
 }
 
+void NodeParts::ReadTopology(uint64_t number) {
+  Get get{.key = std::string(kTopologyKey)};
+  subrequests.SendToSystemGroup(std::move(get), [this, number](const Result& result) {
+    is_topology_read_refused = std::holds_alternative<Refusal>(result);
+    system.OnRead(number, result, *context.topology, context.now);
+    // Tell the system group's leader about this node too. No peer does that on its behalf.
+    system.OnAnnounced(context.card, context.now);
+  });
+}
+
+void NodeParts::WriteTopology(SystemGroup::Write write) {
+  Command put{.mutation = KeyWrite{.key = std::string(kTopologyKey),
+                                   .value = std::move(write.record),
+                                   .if_version = write.if_version,
+                                   .is_plain = true}};
+  subrequests.SendToSystemGroup(std::move(put),
+                                [this, number = write.number](const Result& result) {
+                                  system.OnWritten(number, result, context.now);
+                                });
+}
+
 void NodeParts::SettleSystemGroup() {
   if (system.NextWakeAt() <= context.now) {
     system.Advance(peers->Unreachable(), clocks.Median().value_or(0), context.now,
@@ -361,14 +383,8 @@ void NodeParts::SettleSystemGroup() {
   if (!system.HasEffects()) return;
   SystemGroup::Effects wanted = system.TakeEffects();
   std::ranges::move(wanted.log, std::back_inserter(effects.log));
-  if (wanted.read) requests.AskSystemGroup(*wanted.read, Get{.key = std::string(kTopologyKey)});
-  if (wanted.write) {
-    requests.AskSystemGroup(wanted.write->number,
-                            Command{.mutation = KeyWrite{.key = std::string(kTopologyKey),
-                                                         .value = std::move(wanted.write->record),
-                                                         .if_version = wanted.write->if_version,
-                                                         .is_plain = true}});
-  }
+  if (wanted.read) ReadTopology(*wanted.read);
+  if (wanted.write) WriteTopology(*std::move(wanted.write));
   if (wanted.decided) membership.Supersede(*wanted.decided);
   if (wanted.poll) system_client.Poll(*wanted.poll);
   for (const auto& [leader, step] : wanted.steps) lifecycle.SendStep(leader, step, context.now);

@@ -1,6 +1,7 @@
 // The components of a Node, and the work that passes between them:
 //
-//   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
+//   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers,
+//                          Subrequests
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
 //   scans                  ScanService
 //   watches                WatchService
@@ -61,6 +62,7 @@
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/roll_calls.h"
 #include "server/node/requests/routing_table.h"
+#include "server/node/requests/subrequests.h"
 #include "server/node/requests/write_executor.h"
 #include "server/node/scan/scan_service.h"
 #include "server/node/transactions/transaction_service.h"
@@ -98,6 +100,8 @@ struct NodeParts {
   void SettleRollCalls();
   void OnOwnershipLost(PartitionId partition);
   void SettleSystemGroup();
+  void ReadTopology(uint64_t number);
+  void WriteTopology(SystemGroup::Write write);
 
   [[nodiscard]] ClusterView ViewCluster(Instant now) const;
   [[nodiscard]] topology::Health HealthOfMembers() const;
@@ -117,6 +121,9 @@ struct NodeParts {
   SnapshotReceiver snapshot_receiver{options.system.bytes_per_second, context, effects, outbox,
                                      replicas};
   SystemGroup system{options.system};
+  // SystemGroup repeats a refused read at once, and the router may refuse it at once. So that
+  // Settle() ends, the next attempt waits for the next call of it.
+  bool is_topology_read_refused = false;
   PeerIncarnations incarnations{context, effects, outbox};
   DiskBacklog backlog;
   StallDetector stalls;
@@ -131,9 +138,9 @@ struct NodeParts {
   LockTable locks{context, table, replicas, clocks};
   KeptCuts cuts{context, outbox, peers};
   Admission admission{options.limits, context, founding};
-  ScanInbox scan_inbox;
-  RequestAnswers answers{context, effects, outbox, replicas, routes, admission, system, scan_inbox};
+  RequestAnswers answers{context, effects, outbox, replicas, routes, admission};
   RequestRouter requests;
+  Subrequests subrequests{context, effects, answers, requests};
   ReplicaLifecycle lifecycle;
   SystemGroupClient system_client{context, outbox, peers, replicas, disk, founding, system};
   ClusterMembership membership{options.founding.peers, context, effects, outbox, peers, founding,
@@ -143,15 +150,14 @@ struct NodeParts {
   RollCalls roll_calls;
   GetExecutor gets{context, effects, replicas, expiry, locks, roll_calls, requests};
   WriteExecutor writes{context, effects, replicas, routes, disk, expiry, locks, requests};
-  CopyClaimExecutor claims{context, clocks, answers, requests};
+  CopyClaimExecutor claims{context, clocks, subrequests, requests};
   ReplicaChecks checks{context, effects, outbox, replicas, damage};
   Verifier verifier{context, peers, checks, requests};
   RenewalPlanner renewal{context, effects, peers, damage, checks, system_client};
   AdminExecutor admin{context, system, claims, verifier, requests};
   ScanService scans;
   TransactionService transactions{
-      {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, gets},
-      answers,
+      {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, subrequests, gets},
       writes};
   WatchService watches;
   Incidents incidents;

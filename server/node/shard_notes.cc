@@ -34,10 +34,8 @@ struct NoteVisitor {
   void operator()(ScanResult& result) const { parts.scans.gatherer.OnResult(std::move(result)); }
   void operator()(const ConfirmOrder& order) const { parts.scans.shard_confirmer.OnOrder(order); }
   void operator()(Confirmation& answer) const { parts.scans.confirmer.OnAnswer(std::move(answer)); }
-  void operator()(PollOrder& order) const { parts.requests.AskForWatch(std::move(order)); }
-  void operator()(PollResult& result) const { parts.watches.clients.OnResult(std::move(result)); }
-  void operator()(ErrandOrder& order) const { parts.requests.AskForErrand(std::move(order)); }
-  void operator()(ErrandResult& result) const { parts.transactions.OnResult(std::move(result)); }
+  void operator()(Subrequest& request) const { parts.requests.OnSubrequest(std::move(request)); }
+  void operator()(SubrequestResult& result) const { parts.subrequests.OnResult(std::move(result)); }
   void operator()(const TurnRequest& request) const { parts.turns.OnRequest(request); }
   void operator()(const TurnRelease& release) const { parts.turns.OnRelease(release); }
   void operator()(const TurnGrant& grant) const {

@@ -9,7 +9,7 @@ namespace kvd::node {
 namespace {
 
 bool IsBackground(const Request& request) {
-  return request.is_poll() || std::holds_alternative<ErrandOrigin>(request.origin);
+  return request.is_poll() || (request.is_local() && request.is_errand());
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "common/types.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/shard.h"
+#include "server/topology/reports.h"
 
 namespace kvd::node {
 
@@ -36,26 +37,9 @@ struct ForwardOrigin {
   Voucher voucher = {};
 };
 
-// The request comes from the system group's leader on this node, and is never forwarded.
-struct SystemOrigin {
-  static constexpr uint64_t kOfCopyClaims = 0;  // All other numbers are those of SystemGroup.
-
-  uint64_t number = 0;
-};
-
-// The request is part of a scan that this node gathers.
-struct ScanOrigin {
-  Ticket scan;
-};
-
-// The request is a poll for this node's watches.
-struct PollOrigin {
-  uint64_t number = 0;
-};
-
-// The request is an errand of one of this node's shards.
-struct ErrandOrigin {
-  uint32_t shard = 0;
+// This node has made the request itself; see requests/subrequests.h.
+struct LocalOrigin {
+  uint32_t shard = 0;  // The shard that awaits the result.
   uint64_t number = 0;
 };
 
@@ -70,7 +54,7 @@ enum class Stage : uint8_t {
 inline constexpr size_t kStages = static_cast<size_t>(Stage::kReading) + 1;
 
 struct Request {
-  std::variant<CallId, ForwardOrigin, SystemOrigin, ScanOrigin, PollOrigin, ErrandOrigin> origin;
+  std::variant<CallId, ForwardOrigin, LocalOrigin> origin;
   Operation operation;
   PartitionId partition{};
   uint64_t bytes = 0;
@@ -159,7 +143,12 @@ struct Request {
     const auto* from = std::get_if<ForwardOrigin>(&origin);
     return from != nullptr && from->relay;
   }
-  [[nodiscard]] bool is_system() const { return std::holds_alternative<SystemOrigin>(origin); }
+  [[nodiscard]] bool is_local() const { return std::holds_alternative<LocalOrigin>(origin); }
+
+  // Whether the request comes from the system group's leader on this node. It is never forwarded.
+  [[nodiscard]] bool is_system() const {
+    return is_local() && partition == topology::kSystemPartition;
+  }
 
   [[nodiscard]] Duration TimeAt(Stage which, Instant now) const {
     const Duration before = stood.at(static_cast<size_t>(which));

@@ -47,19 +47,10 @@ struct ScanOrder {
   Instant deadline;
 };
 
-// The page or the refusal that resulted from a ScanPart or a ScanOrder, or from ScanRounds.
+// The page or the refusal that resulted from a ScanOrder, or from ScanRounds.
 struct ScanResult {
   Ticket ticket;  // Identifies the client's scan.
   Result result;
-  std::vector<PartitionId> asked = {};  // The partitions that the ScanPart covered.
-};
-
-// Work for ScanGatherer. It is queued, so that this is never re-entered.
-struct ScanInbox {
-  std::vector<Ticket> scans;  // Scans accepted from clients.
-  std::vector<ScanResult> results;
-
-  [[nodiscard]] bool empty() const { return scans.empty() && results.empty(); }
 };
 
 // The driver runs ScanSnapshots::Read(), then calls OnScanned(). It may skip reads past `deadline`.

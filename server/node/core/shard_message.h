@@ -13,13 +13,12 @@
 #include <utility>
 #include <variant>
 
-#include "server/node/core/errand_work.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/outvoted.h"
 #include "server/node/core/scan_work.h"
 #include "server/node/core/shard.h"
 #include "server/node/core/stall.h"
-#include "server/node/core/watch_work.h"
+#include "server/node/core/subrequest.h"
 #include "server/topology/incarnation_table.h"
 
 namespace kvd::node {
@@ -106,10 +105,8 @@ using ShardRoutes = NoteRoutes<
     NoteRoute<ScanResult, Receiver::kNamed, Delivery::kAfterTopology>,
     NoteRoute<ConfirmOrder, Receiver::kNamed, Delivery::kAtOnce>,
     NoteRoute<Confirmation, Receiver::kNamed, Delivery::kAfterTopology>,
-    NoteRoute<PollOrder, Receiver::kNamed, Delivery::kAfterTopology>,
-    NoteRoute<PollResult, Receiver::kFirst, Delivery::kAfterTopology>,
-    NoteRoute<ErrandOrder, Receiver::kNamed, Delivery::kAtOnce>,
-    NoteRoute<ErrandResult, Receiver::kNamed, Delivery::kAfterTopology>,
+    NoteRoute<Subrequest, Receiver::kNamed, Delivery::kAtOnce>,
+    NoteRoute<SubrequestResult, Receiver::kNamed, Delivery::kAfterTopology>,
     NoteRoute<TurnRequest, Receiver::kFirst, Delivery::kAfterTopology>,
     NoteRoute<TurnGrant, Receiver::kNamed, Delivery::kAfterTopology>,
     NoteRoute<TurnRelease, Receiver::kFirst, Delivery::kAfterTopology>>;

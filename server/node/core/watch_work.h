@@ -1,4 +1,4 @@
-// The messages and jobs by which a node's components, its shards and its driver serve watches.
+// The job by which a node's driver serves watches.
 //
 // Pure values.
 #pragma once
@@ -11,16 +11,6 @@
 #include "server/node/core/request_table.h"
 
 namespace kvd::node {
-
-// A poll that the first shard has another shard route, and what became of it.
-struct PollOrder {
-  uint64_t number = 0;
-  WatchPoll poll;
-};
-struct PollResult {
-  uint64_t number = 0;
-  Result result;
-};
 
 // The driver runs partition::ReadEvents(), then calls OnEventsRead().
 struct EventsJob {

@@ -21,20 +21,17 @@ Result AnswerStandbyProgress(const StandbyProgress& asked, const topology::Stand
 }  // namespace
 
 void CopyClaimExecutor::Settle() {
-  if (const std::optional<Result> result = answers_.TakeClaimsResult()) {
-    const auto* found = std::get_if<Found>(&*result);
-    const std::optional<UnixMillis> now = clocks_.Median();
-    if (std::holds_alternative<Written>(*result)) {
-      FinishBatch();
-    } else if (now && (found != nullptr || std::holds_alternative<Absent>(*result))) {
-      Evaluate(found != nullptr ? *found : Found{}, *now);
-    } else {
-      RetryBatch();
-    }
-  }
-  if (!batch_.empty() || waiting_.empty()) return;
+  if (!HasWork()) return;
   for (const Ticket ticket : std::exchange(waiting_, {})) batch_.push_back({.ticket = ticket});
-  router_.AskSystemGroup(SystemOrigin::kOfCopyClaims, Get{.key = std::string(kCopyClaimsKey)});
+  subrequests_.SendToSystemGroup(Get{.key = std::string(kCopyClaimsKey)},
+                                 [this](const Result& result) { OnTableRead(result); });
+}
+
+void CopyClaimExecutor::OnTableRead(const Result& result) {
+  const auto* found = std::get_if<Found>(&result);
+  const std::optional<UnixMillis> now = clocks_.Median();
+  if (!now || (found == nullptr && !std::holds_alternative<Absent>(result))) return RetryBatch();
+  Evaluate(found != nullptr ? *found : Found{}, *now);
 }
 
 void CopyClaimExecutor::Evaluate(const Found& stored, UnixMillis now) {
@@ -58,11 +55,13 @@ void CopyClaimExecutor::Evaluate(const Found& stored, UnixMillis now) {
     }
   }
   if (!is_changed) return FinishBatch();
-  router_.AskSystemGroup(SystemOrigin::kOfCopyClaims,
-                         Command{.mutation = KeyWrite{.key = std::string(kCopyClaimsKey),
-                                                      .value = table.Encode(),
-                                                      .if_version = stored.version,
-                                                      .is_plain = true}});
+  Command write{.mutation = KeyWrite{.key = std::string(kCopyClaimsKey),
+                                     .value = table.Encode(),
+                                     .if_version = stored.version,
+                                     .is_plain = true}};
+  subrequests_.SendToSystemGroup(std::move(write), [this](const Result& result) {
+    std::holds_alternative<Written>(result) ? FinishBatch() : RetryBatch();
+  });
 }
 
 void CopyClaimExecutor::FinishBatch() {

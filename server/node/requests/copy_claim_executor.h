@@ -10,23 +10,21 @@
 
 #include "server/node/core/context.h"
 #include "server/node/peers/clocks.h"
-#include "server/node/requests/request_answers.h"
 #include "server/node/requests/request_router.h"
+#include "server/node/requests/subrequests.h"
 
 namespace kvd::node {
 
 class CopyClaimExecutor {
  public:
-  CopyClaimExecutor(const Context& context, const Clocks& clocks, RequestAnswers& answers,
+  CopyClaimExecutor(const Context& context, const Clocks& clocks, Subrequests& subrequests,
                     RequestRouter& router)
-      : context_(context), clocks_(clocks), answers_(answers), router_(router) {}
+      : context_(context), clocks_(clocks), subrequests_(subrequests), router_(router) {}
 
   // Queues a ClaimCopy or ListCopyClaims request.
   void Add(Ticket ticket) { waiting_.push_back(ticket); }
 
-  [[nodiscard]] bool HasWork() const {
-    return answers_.has_claims_result() || (batch_.empty() && !waiting_.empty());
-  }
+  [[nodiscard]] bool HasWork() const { return batch_.empty() && !waiting_.empty(); }
   void Settle();
 
  private:
@@ -35,13 +33,14 @@ class CopyClaimExecutor {
     Result result = CopyClaims{};  // To be given once the table is written.
   };
 
+  void OnTableRead(const Result& result);
   void Evaluate(const Found& stored, UnixMillis now);
   void FinishBatch();
   void RetryBatch();
 
   const Context& context_;
   const Clocks& clocks_;
-  RequestAnswers& answers_;
+  Subrequests& subrequests_;
   RequestRouter& router_;
   std::vector<Ticket> waiting_;
   std::vector<Asked> batch_;  // Unless it is empty, one read or write of the table is in flight.

@@ -23,20 +23,10 @@ void ConvertBase(const Context& context, const Request& request, Refusal& refusa
 
 void RequestAnswers::Give(const Request& request, Result result) {
   if (request.answered) return;
-  if (request.is_system()) return GiveSystemGroup(request, result);
-  if (const auto* origin = std::get_if<ScanOrigin>(&request.origin)) {
-    const auto& asked = std::get<ScanPart>(request.operation).partitions;
-    return scans_.results.push_back({origin->scan, std::move(result), asked});
-  }
-  if (const auto* origin = std::get_if<PollOrigin>(&request.origin)) {
-    PollResult poll{origin->number, std::move(result)};
-    if (context_.shard.is_first()) return polls_.push_back(std::move(poll));
-    return effects_.shard_mail.SendToFirst(std::move(poll));
-  }
-  if (const auto* origin = std::get_if<ErrandOrigin>(&request.origin)) {
-    ErrandResult errand{origin->number, std::move(result)};
-    if (origin->shard == context_.shard.index) return errands_.push_back(std::move(errand));
-    return effects_.shard_mail.SendTo(origin->shard, std::move(errand));
+  if (const auto* origin = std::get_if<LocalOrigin>(&request.origin)) {
+    SubrequestResult own{origin->number, std::move(result)};
+    if (origin->shard == context_.shard.index) return local_results_.push_back(std::move(own));
+    return effects_.shard_mail.SendTo(origin->shard, std::move(own));
   }
   if (admission_.limits().slow != Duration::zero()) NoteSlow(request, result);
   if (const auto* origin = std::get_if<ForwardOrigin>(&request.origin)) {
@@ -55,18 +45,6 @@ void RequestAnswers::Give(const Request& request, Result result) {
     answer.hops = request.owner == context_.self ? 0 : request.relayed ? 2 : 1;
   }
   effects_.answers.emplace_back(std::get<CallId>(request.origin), std::move(answer));
-}
-
-void RequestAnswers::GiveSystemGroup(const Request& request, const Result& result) {
-  const uint64_t number = std::get<SystemOrigin>(request.origin).number;
-  if (number == SystemOrigin::kOfCopyClaims) {
-    claims_ = result;
-    return;
-  }
-  if (request.is_write()) return system_.OnWritten(number, result, context_.now);
-  system_.OnRead(number, result, *context_.topology, context_.now);
-  // Tell the system group's leader about this node too. No peer does that on its behalf.
-  system_.OnAnnounced(context_.card, context_.now);
 }
 
 void RequestAnswers::Advance(Instant now) {

@@ -14,7 +14,6 @@
 #include "server/node/core/validation.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
-#include "server/topology/reports.h"
 
 namespace kvd::node {
 namespace {
@@ -60,9 +59,6 @@ bool MayBeAbandoned(const Request& request, const Context& context) {
   return !request.has_own_timeout && request.is_write() &&
          request.accepted - request.waited + Context::kPause <= context.woke_at;
 }
-
-// How long the leader of the system group waits for reads and writes of its own group.
-constexpr Duration kSystemBudget = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -364,55 +360,21 @@ void RequestRouter::OnPeerLost(NodeId peer, Instant now) {
   }
 }
 
-void RequestRouter::AskSystemGroup(uint64_t number, Operation operation) {
-  Request request{.origin = SystemOrigin{number},
-                  .operation = std::move(operation),
-                  .partition = topology::kSystemPartition,
-                  .bytes = 0,
-                  .budget = kSystemBudget,
+void RequestRouter::OnSubrequest(Subrequest subrequest) {
+  Request request{.origin = subrequest.origin,
+                  .operation = std::move(subrequest.operation),
+                  .partition = subrequest.partition,
+                  .budget = subrequest.deadline - context_.now,
                   .accepted = context_.now,
-                  .deadline = context_.now + kSystemBudget};
-  request.bytes = SizeOf(request.operation);
-  Route(requests_.Add(std::move(request)), context_.now);
-}
-
-void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
-  Request request{.origin = ScanOrigin{scan},
-                  .operation = std::move(part),
-                  .budget = deadline - context_.now,
-                  .accepted = context_.now,
-                  .deadline = deadline};
-  // Pass 0 bytes in flight, because the scan has already reserved the memory for its parts.
-  if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
-    return answers_.Give(request, *std::move(refusal));
-  }
-  request.partition = context_.PartitionFor(request.operation);
-  Route(requests_.Add(std::move(request)), context_.now);
-}
-
-void RequestRouter::AskForWatch(PollOrder order) {
-  const Duration budget = order.poll.wait + admission_.limits().request_default;
-  Request request{.origin = PollOrigin{order.number},
-                  .operation = std::move(order.poll),
-                  .budget = budget,
-                  .accepted = context_.now,
-                  .deadline = context_.now + budget};
-  if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
-    return answers_.Give(request, *std::move(refusal));
-  }
-  request.partition = context_.PartitionFor(request.operation);
-  Route(requests_.Add(std::move(request)), context_.now);
-}
-
-void RequestRouter::AskForErrand(ErrandOrder order) {
-  Request request{.origin = order.origin,
-                  .operation = {},
-                  .partition = order.errand.partition,
-                  .budget = order.deadline - context_.now,
-                  .accepted = context_.now,
-                  .deadline = order.deadline};
+                  .deadline = subrequest.deadline};
   if (context_.topology == nullptr) return answers_.Give(request, TooEarly(context_));
-  request.operation = std::move(order.errand);
+  // A node that is stopping still finishes its transactions, and still leads the system group.
+  if (!request.is_errand() && !request.is_system()) {
+    // The sender has reserved the memory already.
+    if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
+      return answers_.Give(request, *std::move(refusal));
+    }
+  }
   Route(requests_.Add(std::move(request)), context_.now);
 }
 

@@ -20,9 +20,9 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/counts.h"
-#include "server/node/core/errand_work.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/request_table.h"
+#include "server/node/core/subrequest.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
@@ -85,19 +85,8 @@ class RequestRouter {
   // Reroutes the requests that were forwarded to `peer`.
   void OnPeerLost(NodeId peer, Instant now);
 
-  // Routes a read or write of the system group on behalf of that group's leader, which is on this
-  // node. The result is passed to SystemGroup together with `number`.
-  void AskSystemGroup(uint64_t number, Operation operation);
-
-  // Routes a part of a scan that this node gathers. Its result goes to the ScanInbox.
-  void AskForScan(Ticket scan, ScanPart part, Instant deadline);
-
-  // Routes a poll for this node's watches. Its result goes to RequestAnswers::TakePollResults().
-  void AskForWatch(PollOrder order);
-
-  // Routes an errand of this node. Its result goes to RequestAnswers::TakeErrandResults() of the
-  // shard that sent it. It is routed also while the node stops, to finish what has begun.
-  void AskForErrand(ErrandOrder order);
+  // Routes a request of this node. Components send theirs through Subrequests.
+  void OnSubrequest(Subrequest subrequest);
 
   // For executors: answers a request, if it is still in the table.
   void Finish(Ticket ticket, Result result);

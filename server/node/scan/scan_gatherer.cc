@@ -49,13 +49,14 @@ uint64_t MemoryOfScan(const Scan& scan) {
 
 void ScanGatherer::Execute(Ticket ticket, Request& request) {
   request.owner = context_.self;
-  inbox_.scans.push_back(ticket);
+  waiting_.push_back(ticket);
+  has_new_scans_ = true;
   router_.table().Move(ticket, Stage::kReading, context_.now);
 }
 
-void ScanGatherer::OnScan(Ticket ticket) {
-  waiting_.push_back(ticket);
-  StartWaiting();
+void ScanGatherer::Settle() {
+  for (ScanResult& result : rounds_.TakeResults()) OnResult(std::move(result));
+  if (std::exchange(has_new_scans_, false)) StartWaiting();
 }
 
 // Most ranges end long before the default limit, and such pages should fill a round like others.
@@ -163,16 +164,16 @@ std::vector<std::vector<PartitionId>> ScanGatherer::GroupByServer(const Scan& sc
   return groups;
 }
 
-void ScanGatherer::OnResult(ScanResult result) {
+void ScanGatherer::OnResult(ScanResult result, std::span<const PartitionId> asked) {
   const auto found = running_.find(result.ticket);
   if (found == running_.end()) return;  // The scan has already failed.
   Gathering& gathering = found->second;
   if (auto* page = std::get_if<ScanPage>(&result.result)) {
     // The answer omits partitions that its node could not serve. Each is retried in a request of
     // its own, which is routed to its owner. Later pages then know that owner too.
-    for (const PartitionId asked : result.asked) {
-      if (!std::ranges::binary_search(page->partitions, asked))
-        gathering.unasked.push_back({asked});
+    for (const PartitionId partition : asked) {
+      if (!std::ranges::binary_search(page->partitions, partition))
+        gathering.unasked.push_back({partition});
     }
     gathering.page.Merge(std::move(*page));
     --gathering.in_flight;
@@ -196,7 +197,10 @@ void ScanGatherer::GoOn(Gathering& gathering) {
           ShareOfQuery(scan.query, part.partitions.size(), context_.topology->partitions());
     }
     ++gathering.in_flight;
-    router_.AskForScan(ticket, std::move(part), deadline);
+    auto done = [this, of = ticket, asked = part.partitions](Result&& page) {
+      OnResult({of, std::move(page)}, asked);
+    };
+    subrequests_.Send(std::move(part), deadline, std::move(done));
   }
   if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <span>
 #include <vector>
 
 #include "server/node/core/context.h"
@@ -22,6 +23,7 @@
 #include "server/node/requests/admission.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
+#include "server/node/requests/subrequests.h"
 #include "server/node/scan/scan_rounds.h"
 
 namespace kvd::node {
@@ -34,7 +36,7 @@ class ScanGatherer final : public Executor {
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
                const Admission& admission, KeptCuts& cuts, ScanRounds& rounds,
-               RequestRouter& router, ScanInbox& inbox)
+               RequestRouter& router, Subrequests& subrequests)
       : context_(context),
         effects_(effects),
         routes_(routes),
@@ -42,15 +44,18 @@ class ScanGatherer final : public Executor {
         cuts_(cuts),
         rounds_(rounds),
         router_(router),
-        inbox_(inbox) {}
+        subrequests_(subrequests) {}
 
-  // Queues the request in the inbox, from which the node passes it to OnScan().
+  // Queues the request until Settle(), so that the gatherer is never re-entered.
   void Execute(Ticket ticket, Request& request) override;
 
-  void OnScan(Ticket ticket);
+  [[nodiscard]] bool HasWork() const { return has_new_scans_ || rounds_.has_results(); }
+  void Settle();
 
   void OnOrder(ScanOrder order);
-  void OnResult(ScanResult result);
+
+  // `asked` has the partitions of the ScanPart that the result answers, if it answers one.
+  void OnResult(ScanResult result, std::span<const PartitionId> asked = {});
 
   // The number of scans that are queued because too many are running, or too little memory is free.
   [[nodiscard]] size_t waiting() const { return waiting_.size(); }
@@ -92,8 +97,9 @@ class ScanGatherer final : public Executor {
   KeptCuts& cuts_;
   ScanRounds& rounds_;
   RequestRouter& router_;
-  ScanInbox& inbox_;
+  Subrequests& subrequests_;
   std::deque<Ticket> waiting_;
+  bool has_new_scans_ = false;
   std::map<Ticket, Gathering> running_;
   Accepted accepted_;
   uint64_t recent_entries_ = kMaxScanLimit;  // Of the longest page, less an eighth for each since.

@@ -129,7 +129,7 @@ void ScanRounds::Merge(NodeId reader, ForwardReply reply) {
 
 void ScanRounds::Finish(uint64_t page, Result result) {
   const auto ended = pages_.extract(page);
-  if (ended) inbox_.results.push_back({ended.mapped().scan, std::move(result)});
+  if (ended) results_.push_back({ended.mapped().scan, std::move(result)});
 }
 
 Duration ScanRounds::BackOff() {

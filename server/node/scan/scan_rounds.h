@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/clock.h"
@@ -45,7 +46,7 @@ class ScanRounds {
   // Numbers begin above `last_number`, so that no answer to an earlier process counts.
   ScanRounds(const Context& context, PeerOutbox& outbox, const std::optional<Peers>& peers,
              const std::optional<Replicas>& replicas, const StallDetector& stalls,
-             NodeConfirmer& confirmer, BatchReader& reader, ScanInbox& inbox, uint64_t last_number)
+             NodeConfirmer& confirmer, BatchReader& reader, uint64_t last_number)
       : context_(context),
         outbox_(outbox),
         peers_(peers),
@@ -53,10 +54,9 @@ class ScanRounds {
         stalls_(stalls),
         confirmer_(confirmer),
         reader_(reader),
-        inbox_(inbox),
         next_number_(context.shard.NumberAbove(last_number + kFirstRoundNumber)) {}
 
-  // Returns false if the owners have to be asked. Otherwise the inbox gets one result for the
+  // Returns false if the owners have to be asked. Otherwise TakeResults() has a result for the
   // order, by its deadline: the page, or Absent if the owners have to be asked after all.
   [[nodiscard]] bool Offer(const ScanOrder& order);
 
@@ -71,6 +71,9 @@ class ScanRounds {
            MayBegin();
   }
   [[nodiscard]] Instant NextWakeAt() const { return std::min(first_due_, confirmer_.NextWakeAt()); }
+
+  [[nodiscard]] bool has_results() const { return !results_.empty(); }
+  [[nodiscard]] std::vector<ScanResult> TakeResults() { return std::exchange(results_, {}); }
 
   // Gives all pages back.
   void GiveUp() { GiveBackDue(Instant::max()); }
@@ -114,8 +117,8 @@ class ScanRounds {
   const StallDetector& stalls_;
   NodeConfirmer& confirmer_;
   BatchReader& reader_;
-  ScanInbox& inbox_;
 
+  std::vector<ScanResult> results_;
   std::map<uint64_t, Page> pages_;      // By number. Rounds may name pages that have ended.
   std::vector<uint64_t> waiting_;       // The pages of the next round.
   std::vector<uint64_t> asking_;        // The pages of the round in step 1.

@@ -22,14 +22,10 @@ struct ScanService {
     executor.OnScanned(ticket, std::move(read));
   }
 
-  [[nodiscard]] bool HasWork() const { return !inbox.empty() || rounds.HasWork(); }
+  [[nodiscard]] bool HasWork() const { return gatherer.HasWork() || rounds.HasWork(); }
 
   void Settle() {
-    if (!inbox.empty()) {
-      ScanInbox taken = std::exchange(inbox, {});
-      for (ScanResult& result : taken.results) gatherer.OnResult(std::move(result));
-      for (const Ticket scan : taken.scans) gatherer.OnScan(scan);
-    }
+    if (gatherer.HasWork()) gatherer.Settle();
     executor.ReadReady();
   }
 
@@ -43,7 +39,6 @@ struct ScanService {
     counts.scans_waiting = gatherer.waiting();
   }
 
-  ScanInbox& inbox;
   ReadIndexes indexes;
   ShardConfirmer shard_confirmer;
   NodeConfirmer confirmer;

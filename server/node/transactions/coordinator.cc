@@ -130,10 +130,10 @@ void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
   running->second.CheckState(State::kPreparing);
   const bool is_new = running->second.partitions.insert(partition).second;
   KVD_CHECK(is_new, fmt::format("an attempt prepares partition {} once", partition.value));
-  errands_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items)},
-                shard_.DeadlineOfErrands(request), [this, attempt, partition](ErrandReply&& vote) {
-                  OnVote(attempt, partition, std::move(vote));
-                });
+  shard_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items)},
+              shard_.DeadlineOfErrands(request), [this, attempt, partition](ErrandReply&& vote) {
+                OnVote(attempt, partition, std::move(vote));
+              });
 }
 
 void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply) {
@@ -141,7 +141,7 @@ void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandRe
   const auto at = attempts_.find(attempt);
   // An attempt commits only with all votes, so one that went on without this vote is aborted.
   if (at == attempts_.end() || at->second.state != State::kPreparing) {
-    if (vote != nullptr) errands_.Send({partition, partition::Finish{attempt}});
+    if (vote != nullptr) shard_.SendAndForget({partition, partition::Finish{attempt}});
     return;
   }
   Running& running = at->second;
@@ -266,9 +266,8 @@ void Coordinator::Abort(Attempts::iterator running) {
   ranges_.Cancel(running->second.check);
   if (running->second.partitions.empty()) return End(running);
   for (const PartitionId partition : running->second.partitions) {
-    errands_.Send(
-        {partition, partition::Finish{attempt}},
-        [this, attempt, partition](const ErrandReply&) { OnAborted(attempt, partition); });
+    shard_.Send({partition, partition::Finish{attempt}}, shard_.BackgroundDeadline(),
+                [this, attempt, partition](const ErrandReply&) { OnAborted(attempt, partition); });
   }
 }
 
@@ -316,7 +315,7 @@ void Coordinator::OnOwnershipLost(PartitionId home) {
     Running& running = at->second;
     if (running.state == State::kPreparing) running.next.push_back(running.ticket);
     for (const PartitionId partition : running.partitions) {
-      if (aborts) errands_.Send({partition, partition::Finish{at->first}});
+      if (aborts) shard_.SendAndForget({partition, partition::Finish{at->first}});
     }
     End(at);
   }

@@ -15,7 +15,6 @@
 #include "server/node/core/counts.h"
 #include "server/node/requests/executor.h"
 #include "server/node/requests/write_executor.h"
-#include "server/node/transactions/errands.h"
 #include "server/node/transactions/finisher.h"
 #include "server/node/transactions/pauses.h"
 #include "server/node/transactions/range_gatherer.h"
@@ -27,14 +26,9 @@ class Coordinator final : public Executor {
  public:
   static constexpr size_t kMaxOpen = 1024;  // The attempts and records of one home.
 
-  Coordinator(const ShardParts& shard, Errands& errands, Finisher& finisher, WriteExecutor& writes,
+  Coordinator(const ShardParts& shard, Finisher& finisher, WriteExecutor& writes,
               RangeGatherer& ranges, const Pauses& pauses)
-      : shard_(shard),
-        errands_(errands),
-        finisher_(finisher),
-        writes_(writes),
-        ranges_(ranges),
-        pauses_(pauses) {}
+      : shard_(shard), finisher_(finisher), writes_(writes), ranges_(ranges), pauses_(pauses) {}
 
   void Execute(Ticket ticket, Request& request) override;
   void OnReplicaRemoved(PartitionId partition) override { OnOwnershipLost(partition); }
@@ -86,7 +80,6 @@ class Coordinator final : public Executor {
   void End(Attempts::iterator running);
 
   const ShardParts& shard_;
-  Errands& errands_;
   Finisher& finisher_;
   WriteExecutor& writes_;
   RangeGatherer& ranges_;

@@ -24,12 +24,13 @@ void Finisher::Pursue(const partition::Record& record) {
     OnFinished(attempt, attempt.home);
   }
   if (progress.unfinished.empty() || shard_.context.now < progress.again_at) return;
-  progress.again_at = shard_.context.now + Errands::kPatience;
+  progress.again_at = shard_.context.now + ShardParts::kBackgroundTimeout;
   for (const partition::Vote& vote : progress.unfinished) {
-    errands_.Send({vote.partition, partition::Finish{attempt, vote.index}},
-                  [this, attempt, partition = vote.partition](const ErrandReply& reply) {
-                    if (std::holds_alternative<Finished>(reply)) OnFinished(attempt, partition);
-                  });
+    shard_.Send({vote.partition, partition::Finish{attempt, vote.index}},
+                shard_.BackgroundDeadline(),
+                [this, attempt, partition = vote.partition](const ErrandReply& reply) {
+                  if (std::holds_alternative<Finished>(reply)) OnFinished(attempt, partition);
+                });
   }
   if (partition::IsBroken(partition::TransactionRule::kForgetEarly)) progress.unfinished.clear();
 }
@@ -48,7 +49,7 @@ std::vector<Attempt> Finisher::TakeFinished(PartitionId home) {
        ++at) {
     Progress& progress = at->second;
     if (!progress.unfinished.empty() || std::exchange(progress.is_taken, true)) continue;
-    progress.again_at = shard_.context.now + Errands::kPatience;
+    progress.again_at = shard_.context.now + ShardParts::kBackgroundTimeout;
     finished.push_back(at->first);
   }
   return finished;

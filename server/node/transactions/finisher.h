@@ -8,14 +8,13 @@
 #include <map>
 #include <vector>
 
-#include "server/node/transactions/errands.h"
 #include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
 
 class Finisher {
  public:
-  Finisher(const ShardParts& shard, Errands& errands) : shard_(shard), errands_(errands) {}
+  explicit Finisher(const ShardParts& shard) : shard_(shard) {}
 
   // Begins with a record, or repeats its errands if that is due.
   void Pursue(const partition::Record& record);
@@ -38,7 +37,6 @@ class Finisher {
   void ForgetOverdue(PartitionId home);
 
   const ShardParts& shard_;
-  Errands& errands_;
   std::map<Attempt, Progress> records_;
 };
 

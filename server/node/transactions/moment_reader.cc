@@ -116,10 +116,10 @@ Errand MomentReader::ReleaseOf(const Gathering& gathering, PartitionId partition
 void MomentReader::Send(Ticket ticket, Gathering& gathering, Errand errand) {
   ++gathering.in_flight;
   const PartitionId partition = errand.partition;
-  errands_.Send(std::move(errand), shard_.DeadlineOfErrands(shard_.RequestOf(ticket)),
-                [this, ticket, partition](ErrandReply&& reply) {
-                  OnReply(ticket, partition, std::move(reply));
-                });
+  shard_.Send(std::move(errand), shard_.DeadlineOfErrands(shard_.RequestOf(ticket)),
+              [this, ticket, partition](ErrandReply&& reply) {
+                OnReply(ticket, partition, std::move(reply));
+              });
 }
 
 void MomentReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply&& reply) {
@@ -169,7 +169,7 @@ void MomentReader::EndRound(Ticket ticket, Gathering& gathering) {
 void MomentReader::Fail(Ticket ticket, Refusal refusal) {
   const auto gathering = gatherings_.extract(ticket);
   for (const auto& [partition, part] : gathering.mapped().parts) {
-    errands_.Send(ReleaseOf(gathering.mapped(), partition, {}));
+    shard_.SendAndForget(ReleaseOf(gathering.mapped(), partition, {}));
   }
   shard_.router.Finish(ticket, std::move(refusal));
 }

@@ -12,14 +12,13 @@
 #include <vector>
 
 #include "server/node/requests/executor.h"
-#include "server/node/transactions/errands.h"
 #include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
 
 class MomentReader final : public Executor {
  public:
-  MomentReader(const ShardParts& shard, Errands& errands) : shard_(shard), errands_(errands) {}
+  explicit MomentReader(const ShardParts& shard) : shard_(shard) {}
 
   void Execute(Ticket ticket, Request& request) override;
 
@@ -56,7 +55,6 @@ class MomentReader final : public Executor {
   [[nodiscard]] static CutTokens TokensOf(const Gathering& gathering);
 
   const ShardParts& shard_;
-  Errands& errands_;
   std::map<Ticket, Gathering> gatherings_;
 };
 

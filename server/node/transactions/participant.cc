@@ -146,15 +146,16 @@ void Participant::OnOwnershipLost(PartitionId partition) {
 }
 
 void Participant::AskHome(const Ask& question) {
-  errands_.Send({question.attempt.home, question}, [this, question](const ErrandReply& reply) {
-    const auto* status = std::get_if<TxnStatus>(&reply);
-    if (status == nullptr || std::holds_alternative<Pending>(*status))
-      return;  // It is asked again.
-    partition::Finish finish{question.attempt};
-    if (const auto* committed = std::get_if<Committed>(status))
-      finish.vote = committed->prepare_index;
-    errands_.Send({question.from, finish});
-  });
+  shard_.Send({question.attempt.home, question}, shard_.BackgroundDeadline(),
+              [this, question](const ErrandReply& reply) {
+                const auto* status = std::get_if<TxnStatus>(&reply);
+                if (status == nullptr || std::holds_alternative<Pending>(*status))
+                  return;  // It is asked again.
+                partition::Finish finish{question.attempt};
+                if (const auto* committed = std::get_if<Committed>(status))
+                  finish.vote = committed->prepare_index;
+                shard_.SendAndForget({question.from, finish});
+              });
 }
 
 }  // namespace kvd::node

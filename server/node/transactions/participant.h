@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "server/node/requests/write_executor.h"
-#include "server/node/transactions/errands.h"
 #include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
@@ -22,8 +21,7 @@ class Participant {
   static constexpr size_t kMaxIntents = 1024;
   static constexpr uint64_t kMaxIntentBytes = uint64_t{16} << 20U;
 
-  Participant(const ShardParts& shard, Errands& errands, WriteExecutor& writes)
-      : shard_(shard), errands_(errands), writes_(writes) {}
+  Participant(const ShardParts& shard, WriteExecutor& writes) : shard_(shard), writes_(writes) {}
 
   // REQUIRES, for both: the request is such an errand, and this node reigns over its partition.
   void OnPrepare(Ticket ticket, Request& request);
@@ -45,7 +43,6 @@ class Participant {
   [[nodiscard]] bool Withdraw(PartitionId partition, const Attempt& attempt);
 
   const ShardParts& shard_;
-  Errands& errands_;
   WriteExecutor& writes_;
   std::map<std::pair<PartitionId, Index>, Ticket> proposed_;  // All of the present term.
 };

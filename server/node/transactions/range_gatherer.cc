@@ -94,10 +94,10 @@ void RangeGatherer::ReleaseAll(uint64_t number, Gathering& gathering) {
 void RangeGatherer::Send(uint64_t number, Gathering& gathering, Errand errand) {
   ++gathering.in_flight;
   const PartitionId partition = errand.partition;
-  errands_.Send(std::move(errand), gathering.order.deadline,
-                [this, number, partition](ErrandReply&& reply) {
-                  OnReply(number, partition, std::move(reply));
-                });
+  shard_.Send(std::move(errand), gathering.order.deadline,
+              [this, number, partition](ErrandReply&& reply) {
+                OnReply(number, partition, std::move(reply));
+              });
 }
 
 void RangeGatherer::OnReply(uint64_t number, PartitionId partition, ErrandReply&& reply) {
@@ -140,7 +140,7 @@ void RangeGatherer::Cancel(uint64_t number) {
   if (!ended) return;
   const Gathering& gathering = ended.mapped();
   for (const PartitionId partition : gathering.partitions)
-    errands_.Send({partition, Release{gathering.order.age}});
+    shard_.SendAndForget({partition, Release{gathering.order.age}});
   DropStates(gathering);
 }
 

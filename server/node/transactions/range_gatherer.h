@@ -14,7 +14,6 @@
 #include <variant>
 #include <vector>
 
-#include "server/node/transactions/errands.h"
 #include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
@@ -37,7 +36,7 @@ class RangeGatherer {
   using Outcome = std::variant<Moment, Refusal>;
   using Done = std::function<void(Outcome)>;
 
-  RangeGatherer(const ShardParts& shard, Errands& errands) : shard_(shard), errands_(errands) {}
+  explicit RangeGatherer(const ShardParts& shard) : shard_(shard) {}
 
   // Returns a number for Cancel(). Without that, `done` is called once, and never from within this
   // call. REQUIRES: one of the ranges is not empty.
@@ -67,7 +66,6 @@ class RangeGatherer {
   void DropStates(const Gathering& gathering);
 
   const ShardParts& shard_;
-  Errands& errands_;
   std::map<uint64_t, Gathering> gatherings_;
   uint64_t last_number_ = 0;
 };

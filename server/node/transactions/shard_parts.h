@@ -3,7 +3,9 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <chrono>
 #include <optional>
+#include <utility>
 
 #include "common/types.h"
 #include "server/node/core/context.h"
@@ -16,10 +18,14 @@
 #include "server/node/requests/get_executor.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
+#include "server/node/requests/subrequests.h"
 
 namespace kvd::node {
 
 struct ShardParts {
+  // The timeout of an errand that no client waits for, on a fast network.
+  static constexpr Duration kBackgroundTimeout = std::chrono::seconds(1);
+
   const Context& context;
   Effects& effects;
   std::optional<Replicas>& replicas;  // nullopt until the cluster is founded.
@@ -29,6 +35,7 @@ struct ShardParts {
   LockTable& locks;
   KeptCuts& cuts;
   RequestRouter& router;
+  Subrequests& subrequests;
   GetExecutor& gets;
 
   // nullptr if the request has been answered and removed.
@@ -36,6 +43,20 @@ struct ShardParts {
 
   // REQUIRES: the request is still in the table.
   [[nodiscard]] Request& RequestOf(Ticket ticket) const;
+
+  // Sends an errand as a subrequest, and calls `done` with its ErrandReply.
+  template <typename Done>
+  void Send(Errand errand, Instant deadline, Done done) const {
+    auto decode = [step = errand.step, done = std::move(done)](Result&& result) {
+      done(DecodeReply(step, std::move(result)));
+    };
+    subrequests.Send(std::move(errand), deadline, std::move(decode));
+  }
+
+  // Sends an errand whose reply does not matter.
+  void SendAndForget(Errand errand) const {
+    subrequests.Send(std::move(errand), BackgroundDeadline(), nullptr);
+  }
 
   // Answers an errand.
   void Reply(Ticket ticket, ErrandReply reply) const;
@@ -59,6 +80,11 @@ struct ShardParts {
 
   // A deadline for the errands of `request`, such that their refusals arrive before its own.
   [[nodiscard]] Instant DeadlineOfErrands(const Request& request) const;
+
+  // A deadline for an errand that no client waits for.
+  [[nodiscard]] Instant BackgroundDeadline() const {
+    return context.now + kBackgroundTimeout + 4 * replicas->Slack();
+  }
 };
 
 }  // namespace kvd::node

@@ -53,7 +53,6 @@ void TransactionService::OnReplicaRemoved(PartitionId partition) {
 }
 
 void TransactionService::Settle() {
-  errands_.Settle();
   for (const auto [kind, ticket] : shard_.locks.TakeTurns()) {
     if (kind == Claim::Kind::kWrite) writes_.OnTurn(ticket);
     if (kind == Claim::Kind::kPrepare) participant_.OnTurn(ticket);

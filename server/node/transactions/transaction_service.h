@@ -4,12 +4,9 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
-#include <utility>
-
 #include "server/node/core/counts.h"
 #include "server/node/requests/executor.h"
 #include "server/node/transactions/coordinator.h"
-#include "server/node/transactions/errands.h"
 #include "server/node/transactions/finisher.h"
 #include "server/node/transactions/holds.h"
 #include "server/node/transactions/moment_reader.h"
@@ -24,8 +21,8 @@ namespace kvd::node {
 
 class TransactionService final : public Executor {
  public:
-  TransactionService(const ShardParts& shard, RequestAnswers& answers, WriteExecutor& writes)
-      : shard_(shard), writes_(writes), errands_(shard_, answers) {}
+  TransactionService(const ShardParts& shard, WriteExecutor& writes)
+      : shard_(shard), writes_(writes) {}
 
   // Serves an Errand.
   void Execute(Ticket ticket, Request& request) override;
@@ -34,9 +31,8 @@ class TransactionService final : public Executor {
   // Call when the LockTable and the replica's applied index have followed the entries.
   void OnApplied(const partition::Applied& applied);
   void OnOwnershipLost(PartitionId partition);
-  void OnResult(ErrandResult result) { errands_.OnResult(std::move(result)); }
 
-  [[nodiscard]] bool HasWork() const { return shard_.locks.HasWork() || errands_.HasWork(); }
+  [[nodiscard]] bool HasWork() const { return shard_.locks.HasWork(); }
   void Settle();
 
   void Advance();
@@ -58,16 +54,15 @@ class TransactionService final : public Executor {
 
   const ShardParts shard_;
   WriteExecutor& writes_;
-  Errands errands_;
-  Participant participant_{shard_, errands_, writes_};
-  Finisher finisher_{shard_, errands_};
+  Participant participant_{shard_, writes_};
+  Finisher finisher_{shard_};
   Holds holds_{shard_};
   Pauses pauses_{shard_};
   RangeHolds range_holds_{shard_};
-  RangeGatherer range_gatherer_{shard_, errands_};
+  RangeGatherer range_gatherer_{shard_};
   RangeReader range_reader_{shard_, range_gatherer_};
-  Coordinator coordinator_{shard_, errands_, finisher_, writes_, range_gatherer_, pauses_};
-  MomentReader reader_{shard_, errands_};
+  Coordinator coordinator_{shard_, finisher_, writes_, range_gatherer_, pauses_};
+  MomentReader reader_{shard_};
   Instant tick_at_ = shard_.context.now;
 };
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/check.h"
-#include "server/node/core/shard.h"
 
 namespace kvd::node {
 namespace {
@@ -45,12 +44,12 @@ void SharedPolls::SendQueued(uint32_t max_bytes, const std::function<bool(WatchI
 // A poll that was refused does not wait, so that a lasting outage is reported soon.
 void SharedPolls::Send(uint64_t number, uint32_t max_bytes) {
   const Poll& poll = polls_.at(number);
-  PollOrder order{number, poll.lane->poll};
-  order.poll.max_bytes = max_bytes;
-  if (order.poll.catch_up || poll.was_refused) order.poll.wait = {};
-  const uint32_t shard = ShardOf(order.poll.cursors.front().partition, context_.shard.count);
-  if (shard == kFirstShard) return router_.AskForWatch(std::move(order));
-  effects_.shard_mail.SendTo(shard, std::move(order));
+  WatchPoll request = poll.lane->poll;
+  request.max_bytes = max_bytes;
+  if (request.catch_up || poll.was_refused) request.wait = {};
+  const Instant deadline = context_.now + request.wait + admission_.limits().request_default;
+  subrequests_.Send(std::move(request), deadline,
+                    [this, number](Result&& result) { OnResult(number, std::move(result)); });
 }
 
 SharedPolls::Poll SharedPolls::Take(uint64_t number) {
@@ -61,18 +60,18 @@ SharedPolls::Poll SharedPolls::Take(uint64_t number) {
   return poll;
 }
 
-std::optional<SharedPolls::Ended> SharedPolls::OnResult(PollResult result) {
-  auto* refusal = std::get_if<Refusal>(&result.result);
-  if (refusal != nullptr && !std::exchange(polls_.at(result.number).was_refused, true)) {
-    Send(result.number, kSmallPageBytes);
-    return std::nullopt;
+void SharedPolls::OnResult(uint64_t number, Result result) {
+  auto* refusal = std::get_if<Refusal>(&result);
+  if (refusal != nullptr && !std::exchange(polls_.at(number).was_refused, true)) {
+    return Send(number, kSmallPageBytes);
   }
-  Poll poll = Take(result.number);
+  Poll poll = Take(number);
   if (poll.lane->poll.catch_up) --catching_up_;
-  if (refusal != nullptr) return Ended{poll.lane, std::move(poll.watches), std::move(*refusal)};
-  LaneStep step = StepOf(*poll.lane, std::get<WatchPage>(std::move(result.result)));
+  if (refusal != nullptr)
+    return on_ended_({poll.lane, std::move(poll.watches), std::move(*refusal)});
+  LaneStep step = StepOf(*poll.lane, std::get<WatchPage>(std::move(result)));
   if (step.has_moved) Keep(poll.lane, step);
-  return Ended{poll.lane, std::move(poll.watches), std::move(step)};
+  on_ended_({poll.lane, std::move(poll.watches), std::move(step)});
 }
 
 // Only steps that move are kept, because a watcher could follow others in a circle.

@@ -13,15 +13,15 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <optional>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "common/lookup_map.h"
 #include "server/node/core/context.h"
-#include "server/node/core/effects.h"
-#include "server/node/requests/request_router.h"
+#include "server/node/requests/admission.h"
+#include "server/node/requests/subrequests.h"
 #include "server/node/watch/lane.h"
 
 namespace kvd::node {
@@ -33,8 +33,19 @@ class SharedPolls {
   static constexpr uint64_t kMaxKeptBytes = 16U << 20U;
   static constexpr Duration kKeptFor = std::chrono::seconds(2);
 
-  SharedPolls(const Context& context, Effects& effects, RequestRouter& router)
-      : context_(context), effects_(effects), router_(router) {}
+  struct Ended {
+    LanePtr lane;
+    std::vector<WatchId> watches;
+    std::variant<LaneStep, Refusal> result;  // A step is also kept, if it has moved.
+  };
+  using OnEnded = std::function<void(const Ended&)>;
+
+  SharedPolls(const Context& context, const Admission& admission, Subrequests& subrequests,
+              OnEnded on_ended)
+      : context_(context),
+        admission_(admission),
+        subrequests_(subrequests),
+        on_ended_(std::move(on_ended)) {}
 
   // The step behind `lane`, if it is kept; else nullptr. Valid until the next Trim().
   [[nodiscard]] const LaneStep* Find(const Lane& lane) const;
@@ -45,15 +56,6 @@ class SharedPolls {
   // Sends the polls that catch up, as far as their number allows, for pages of `max_bytes`. Those
   // without a watch for which `is_open` holds are dropped.
   void SendQueued(uint32_t max_bytes, const std::function<bool(WatchId)>& is_open);
-
-  struct Ended {
-    LanePtr lane;
-    std::vector<WatchId> watches;
-    std::variant<LaneStep, Refusal> result;  // A step is also kept, if it has moved.
-  };
-
-  // nullopt: the poll was sent again.
-  [[nodiscard]] std::optional<Ended> OnResult(PollResult result);
 
   // Drops the oldest kept steps, down to the limits.
   void Trim();
@@ -77,12 +79,14 @@ class SharedPolls {
   };
 
   void Send(uint64_t number, uint32_t max_bytes);
+  void OnResult(uint64_t number, Result result);
   [[nodiscard]] Poll Take(uint64_t number);
   void Keep(const LanePtr& lane, const LaneStep& step);
 
   const Context& context_;
-  Effects& effects_;
-  RequestRouter& router_;
+  const Admission& admission_;
+  Subrequests& subrequests_;
+  const OnEnded on_ended_;
 
   // The keys of `numbers_` and `steps_` point into the lanes of `polls_` and `order_`.
   LookupMap<uint64_t, Poll> polls_;

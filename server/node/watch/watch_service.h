@@ -4,10 +4,8 @@
 #pragma once
 
 #include <algorithm>
-#include <utility>
 
 #include "server/node/core/counts.h"
-#include "server/node/requests/request_answers.h"
 #include "server/node/watch/poll_executor.h"
 #include "server/node/watch/recent_events.h"
 #include "server/node/watch/shared_moments.h"
@@ -16,15 +14,10 @@
 namespace kvd::node {
 
 struct WatchService {
-  [[nodiscard]] bool HasWork() const {
-    return polls.HasWork() || answers.has_poll_results() || moments.HasWork();
-  }
+  [[nodiscard]] bool HasWork() const { return polls.HasWork() || moments.HasWork(); }
 
   void Settle() {
     polls.Settle();
-    if (answers.has_poll_results()) {
-      for (PollResult& result : answers.TakePollResults()) clients.OnResult(std::move(result));
-    }
     clients.Settle();
   }
 
@@ -42,7 +35,6 @@ struct WatchService {
     counts.watch_recent_bytes = recent.bytes();
   }
 
-  RequestAnswers& answers;
   RecentEvents recent;
   PollExecutor polls;  // Serves as an owner.
   SharedMoments moments;

@@ -92,22 +92,20 @@ void Watches::End(WatchId id, Watch& watch, Refusal why) {
   effects_.updates.push_back({.id = id, .end = std::move(why)});
 }
 
-void Watches::OnResult(PollResult result) {
-  const auto ended = polls_.OnResult(std::move(result));
-  if (!ended) return;
-  const auto* step = std::get_if<LaneStep>(&ended->result);
-  for (const WatchId id : ended->watches) {
+void Watches::OnPolled(const SharedPolls::Ended& ended) {
+  const auto* step = std::get_if<LaneStep>(&ended.result);
+  for (const WatchId id : ended.watches) {
     Watch* watch = FindOpen(id);
-    const auto asked = watch != nullptr ? watch->watcher->EndWait(*ended->lane) : std::nullopt;
+    const auto asked = watch != nullptr ? watch->watcher->EndWait(*ended.lane) : std::nullopt;
     if (!asked) continue;
     if (step == nullptr) {
-      End(id, *watch, std::get<Refusal>(ended->result));
+      End(id, *watch, std::get<Refusal>(ended.result));
       continue;
     }
     Watcher::Slot& slot = watch->watcher->slots()[asked->place];
     const bool is_next = !watch->aligner || asked->is_toward ||
                          (!watch->asked_after && watch->aligner->target() == nullptr &&
-                          slot.lane->name == ended->lane->name);
+                          slot.lane->name == ended.lane->name);
     if (is_next && !step->has_moved) watch->Take(asked->place, *step);  // Serve() finds the others.
     if (!is_next && step->page->events.empty() && !step->page->behind && !step->left_out)
       slot.as_of = std::max(slot.as_of, step->page->as_of);

@@ -21,7 +21,7 @@
 #include "server/node/core/counts.h"
 #include "server/node/core/effects.h"
 #include "server/node/requests/admission.h"
-#include "server/node/requests/request_router.h"
+#include "server/node/requests/subrequests.h"
 #include "server/node/watch/aligner.h"
 #include "server/node/watch/coarse_time.h"
 #include "server/node/watch/shared_moments.h"
@@ -36,19 +36,18 @@ class Watches {
   static constexpr Duration kRenewalsWait = std::chrono::seconds(1);  // In an atomic watch.
 
   Watches(const Context& context, Effects& effects, const Admission& admission,
-          RequestRouter& router, SharedMoments& moments)
+          Subrequests& subrequests, SharedMoments& moments)
       : context_(context),
         effects_(effects),
         admission_(admission),
         moments_(moments),
-        polls_(context, effects, router) {}
+        polls_(context, admission, subrequests,
+               [this](const SharedPolls::Ended& ended) { OnPolled(ended); }) {}
 
   // See the methods of Node that call these.
   void Open(WatchId id, const WatchRequest& request);
   void OnSent(WatchId id);
   void Close(WatchId id);
-
-  void OnResult(PollResult result);
 
   // Collects and sends updates, and sends polls.
   void Settle();
@@ -84,6 +83,7 @@ class Watches {
   [[nodiscard]] std::optional<Refusal> RefuseOneMore(WatchId id) const;
   [[nodiscard]] Watch* FindOpen(WatchId id);
   void MarkReady(WatchId id, Watch& watch);
+  void OnPolled(const SharedPolls::Ended& ended);
   void OnMoment(WatchId id, Watch& watch, const SharedMoments::Ended& ended);
   void Serve(WatchId id, Watch& watch);
   [[nodiscard]] bool AwaitsMoment(WatchId id, Watch& watch);
