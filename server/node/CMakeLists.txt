@@ -1,6 +1,9 @@
 kvd_module(server/node
   SOURCES heartbeats.cc incidents.cc node.cc node_parts.cc node_view.cc options.cc quarantine.cc
           readiness.cc replica_lifecycle.cc shard_notes.cc
+          barrier/atomic_read.cc barrier/cut.cc barrier/holds.cc barrier/pauses.cc
+          barrier/range_check.cc barrier/range_holds.cc barrier/range_purpose.cc
+          barrier/range_reader.cc barrier/read_barrier.cc barrier/snapshot.cc
           catch_up/log_retention.cc catch_up/log_sender.cc catch_up/snapshot_receiver.cc
           catch_up/snapshot_sender.cc catch_up/turns.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
@@ -24,13 +27,11 @@ kvd_module(server/node
           requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc
-          requests/subrequests.cc
+          requests/shard_parts.cc requests/subrequests.cc
           scan/batch_reader.cc scan/read_indexes.cc scan/scan_executor.cc scan/scan_gatherer.cc
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc
-          transactions/coordinator.cc transactions/finisher.cc
-          transactions/holds.cc transactions/moment_reader.cc transactions/participant.cc
-          transactions/pauses.cc transactions/range_gatherer.cc transactions/range_holds.cc
-          transactions/range_reader.cc transactions/shard_parts.cc transactions/transaction_service.cc
+          transactions/coordinator.cc transactions/finisher.cc transactions/participant.cc
+          transactions/transaction_service.cc
           watch/aligner.cc watch/applied_through.cc watch/lane.cc watch/poll_executor.cc
           watch/recent_events.cc watch/shared_moments.cc watch/shared_polls.cc
           watch/watch_token.cc watch/watcher.cc watch/watches.cc

@@ -56,10 +56,10 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
                          requests}},
       watches{.recent = {context, options.recent_event_bytes},
               .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
-              .moments = {context, admission, routes, clocks, transactions.range_gatherer()},
+              .moments = {context, admission, routes, clocks, locks, transactions.barrier()},
               .clients = {context, effects, admission, subrequests, watches.moments}} {
   requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
-                         &transactions.reader(), &transactions.reader(), &transactions, &gets,
+                         &transactions.reader(), &transactions.cut_executor(), &transactions, &gets,
                          &gets, &transactions.range_reader()},
                         transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);

@@ -5,7 +5,7 @@
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
 //   scans                  ScanService
 //   watches                WatchService
-//   transactions           LockTable, TransactionService, KeptCuts
+//   transactions           LockTable, TransactionService with its ReadBarrier, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle
 //   replicas that lag      LogRetention, LogSender, SnapshotSender, SnapshotReceiver

@@ -13,6 +13,36 @@ namespace {
 // An Impossible travels as a refusal. Metadata is text, so this has its key in base64.
 constexpr const char* kBlamedKey = "key";
 
+struct GrantEncoder {
+  Held operator()(KeysRead&& read) const {
+    return {.values = std::move(read.values),
+            .bytes = read.bytes,
+            .owner = read.owner,
+            .is_contended = read.is_contended};
+  }
+  Held operator()(MarkApplied&& mark) const {
+    return {.votes = std::move(mark.votes), .stamp = mark.fingerprint};
+  }
+  Held operator()(StateOpened opened) const { return {.snapshot = opened.kept_as.value_or(0)}; }
+  Held operator()(RangesDigested&& ranges) const { return {.digests = std::move(ranges.digests)}; }
+  Held operator()(AppliedPosition applied) const {
+    return {.index = applied.index, .time = applied.time};
+  }
+};
+
+LockGranted::Reply DecodeGrant(const Errand::Step& step, Held& held) {
+  if (std::holds_alternative<Hold>(step)) {
+    return KeysRead{std::move(held.values), held.bytes, held.owner, held.is_contended};
+  }
+  if (std::holds_alternative<partition::Mark>(step)) {
+    return MarkApplied{std::move(held.votes), held.stamp};
+  }
+  const HoldPurpose purpose = std::get<RangeHold>(step).purpose;
+  if (purpose == HoldPurpose::kCheck) return RangesDigested{std::move(held.digests)};
+  if (purpose == HoldPurpose::kMoment) return AppliedPosition{held.index, held.time};
+  return held.snapshot != 0 ? StateOpened{held.snapshot} : StateOpened{};
+}
+
 struct ReplyEncoder {
   Result operator()(Prepared prepared) const { return Written{prepared.vote}; }
   Result operator()(Mismatch&& mismatch) const { return std::move(mismatch); }
@@ -29,7 +59,11 @@ struct ReplyEncoder {
     return Written{committed.prepare_index};
   }
   Result operator()(Aborted) const { return Written{0}; }
-  Result operator()(Held&& held) const { return std::move(held); }
+  Result operator()(LockGranted&& granted) const {
+    Held held = std::visit(GrantEncoder(), std::move(granted.reply));
+    held.grant = granted.grant;
+    return held;
+  }
   Result operator()(Unbroken) const { return Written{}; }
   Result operator()(Broken) const { return Absent{}; }
   Result operator()(Refusal&& refusal) const { return std::move(refusal); }
@@ -70,7 +104,8 @@ ErrandReply DecodeReply(const Errand::Step& step, Result result) {
   if (std::holds_alternative<partition::Prepare>(step)) return DecodeVote(std::move(result));
   if (auto* refusal = std::get_if<Refusal>(&result)) return std::move(*refusal);
   if (std::holds_alternative<Ask>(step)) return DecodeStatus(result);
-  if (auto* held = std::get_if<Held>(&result)) return std::move(*held);
+  if (auto* held = std::get_if<Held>(&result))
+    return LockGranted{held->grant, DecodeGrant(step, *held)};
   if (std::holds_alternative<Absent>(result)) return Broken{};
   KVD_CHECK(std::holds_alternative<Written>(result), "the result fits an errand");
   return std::holds_alternative<partition::Finish>(step) ? ErrandReply(Finished{}) : Unbroken{};

@@ -1,5 +1,5 @@
 // The operation that reads ranges at one moment, and the tokens that clients get for ranges.
-// transactions/README.md explains the protocol.
+// barrier/README.md explains the protocol.
 //
 // Pure values.
 #pragma once

@@ -1,5 +1,5 @@
 // The operations of atomic reads and cuts, and the errands by which nodes carry out these and
-// transactions. transactions/README.md explains the protocol.
+// transactions. transactions/README.md and barrier/README.md explain the protocols.
 //
 // Pure values.
 #pragma once
@@ -162,20 +162,20 @@ struct Errand {
   friend bool operator==(const Errand&, const Errand&) = default;
 };
 
+// The form in which a LockGranted travels. It has the fields of every purpose, because the peer
+// protocol has one message for all of them. Only the codec in errand_reply.h interprets it.
 struct Held {
-  Grant grant = {};                // For a Mark, its number is the index of the entry.
-  std::vector<Found> values = {};  // As in Values. Empty if `bytes` exceeds Hold::max_bytes.
+  Grant grant = {};
+  std::vector<Found> values = {};
   uint64_t bytes = 0;
   NodeId owner = {};
-  std::vector<partition::Vote> votes = {};  // For a Mark: all that the partition's records name.
-  bool is_contended = false;                // As in Values.
-  uint64_t stamp = 0;                       // For a Mark: as in CutTokens.
-
-  // For a RangeHold.
-  Index index = 0;                        // The last applied entry when it was granted.
-  UnixMillis time = 0;                    // The partition's time at that entry.
-  std::vector<RangeDigest> digests = {};  // Of each range, for a check.
-  uint64_t snapshot = 0;                  // If it was alone, the id under which its state is kept.
+  std::vector<partition::Vote> votes = {};
+  bool is_contended = false;
+  uint64_t stamp = 0;
+  Index index = 0;
+  UnixMillis time = 0;
+  std::vector<RangeDigest> digests = {};
+  uint64_t snapshot = 0;
 
   friend bool operator==(const Held&, const Held&) = default;
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -174,14 +175,17 @@ void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request)
 // hold, and nobody sees their old values from then on.
 void Coordinator::CheckRanges(Attempts::iterator running, const Request& request) {
   const Attempt attempt = running->first;
-  if (running->second.check != 0) return;
-  running->second.check = ranges_.Begin(
-      {HoldPurpose::kCheck, std::get<Command>(request.operation).ranges,
-       shard_.DeadlineOfErrands(request), request.age, attempt},
-      [this, attempt](RangeGatherer::Outcome outcome) { OnChecked(attempt, std::move(outcome)); });
+  if (running->second.check) return;
+  auto done = [this, attempt](RangeCheckPurpose::Outcome outcome) {
+    OnChecked(attempt, std::move(outcome));
+  };
+  running->second.check =
+      barrier_.Start(std::make_unique<RangeCheckPurpose>(shard_, RangesOf(request.operation),
+                                                         request.age, attempt, done),
+                     shard_.DeadlineOfErrands(request));
 }
 
-void Coordinator::OnChecked(const Attempt& attempt, RangeGatherer::Outcome outcome) {
+void Coordinator::OnChecked(const Attempt& attempt, RangeCheckPurpose::Outcome outcome) {
   const auto at = attempts_.find(attempt);
   KVD_CHECK(at != attempts_.end(), "an attempt that ends cancels its check");
   Running& running = at->second;
@@ -191,7 +195,7 @@ void Coordinator::OnChecked(const Attempt& attempt, RangeGatherer::Outcome outco
     writes_.Refuse(running.ticket, *request, OfParticipant(std::move(*refusal), attempt.home));
     return Abort(at);
   }
-  if (auto& start = std::get<RangeGatherer::Moment>(outcome).failed_start) {
+  if (auto& start = std::get<RangeCheckPurpose::Checked>(outcome).failed_start) {
     return Decide(at, {.kind = partition::Decision::Kind::kMismatch,
                        .value = partition::kRangeChanged,
                        .bytes = *std::move(start)});
@@ -263,7 +267,7 @@ void Coordinator::Abort(Attempts::iterator running) {
             fmt::format("attempt {} of partition {} has not committed", attempt.number,
                         attempt.home.value));
   running->second.state = State::kAborting;
-  ranges_.Cancel(running->second.check);
+  if (running->second.check) barrier_.Cancel(*running->second.check);
   if (running->second.partitions.empty()) return End(running);
   for (const PartitionId partition : running->second.partitions) {
     shard_.Send({partition, partition::Finish{attempt}}, shard_.BackgroundDeadline(),
@@ -281,7 +285,7 @@ void Coordinator::OnAborted(const Attempt& attempt, PartitionId partition) {
 
 void Coordinator::End(Attempts::iterator running) {
   const std::vector<Ticket> next = std::move(running->second.next);
-  ranges_.Cancel(running->second.check);
+  if (running->second.check) barrier_.Cancel(*running->second.check);
   attempts_.erase(running);
   for (const Ticket ticket : next) shard_.router.RouteElsewhere(ticket, shard_.context.now);
 }

@@ -12,13 +12,14 @@
 #include <set>
 #include <vector>
 
+#include "server/node/barrier/pauses.h"
+#include "server/node/barrier/range_check.h"
+#include "server/node/barrier/read_barrier.h"
 #include "server/node/core/counts.h"
 #include "server/node/requests/executor.h"
+#include "server/node/requests/shard_parts.h"
 #include "server/node/requests/write_executor.h"
 #include "server/node/transactions/finisher.h"
-#include "server/node/transactions/pauses.h"
-#include "server/node/transactions/range_gatherer.h"
-#include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
 
@@ -27,8 +28,8 @@ class Coordinator final : public Executor {
   static constexpr size_t kMaxOpen = 1024;  // The attempts and records of one home.
 
   Coordinator(const ShardParts& shard, Finisher& finisher, WriteExecutor& writes,
-              RangeGatherer& ranges, const Pauses& pauses)
-      : shard_(shard), finisher_(finisher), writes_(writes), ranges_(ranges), pauses_(pauses) {}
+              ReadBarrier& barrier, const Pauses& pauses)
+      : shard_(shard), finisher_(finisher), writes_(writes), barrier_(barrier), pauses_(pauses) {}
 
   void Execute(Ticket ticket, Request& request) override;
   void OnReplicaRemoved(PartitionId partition) override { OnOwnershipLost(partition); }
@@ -58,7 +59,7 @@ class Coordinator final : public Executor {
     std::vector<partition::Vote> votes = {};
     std::optional<partition::Mutation> unprepared = {};  // The home's items, kept for the Decide.
     Index decide = 0;                                    // The entry that proposes the commit.
-    uint64_t check = 0;  // Its number at the RangeGatherer, once the ranges are being checked.
+    std::optional<BarrierId> check = {};                 // Set once the ranges are being checked.
     bool is_checked = false;
     std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
 
@@ -73,7 +74,7 @@ class Coordinator final : public Executor {
   void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
   void CheckRanges(Attempts::iterator running, const Request& request);
-  void OnChecked(const Attempt& attempt, RangeGatherer::Outcome outcome);
+  void OnChecked(const Attempt& attempt, RangeCheckPurpose::Outcome outcome);
   void Decide(Attempts::iterator running, partition::Decision decision);
   void Abort(Attempts::iterator running);
   void OnAborted(const Attempt& attempt, PartitionId partition);
@@ -82,7 +83,7 @@ class Coordinator final : public Executor {
   const ShardParts& shard_;
   Finisher& finisher_;
   WriteExecutor& writes_;
-  RangeGatherer& ranges_;
+  ReadBarrier& barrier_;
   const Pauses& pauses_;
   Attempts attempts_;
   uint64_t last_number_ = 0;

@@ -8,7 +8,7 @@
 #include <map>
 #include <vector>
 
-#include "server/node/transactions/shard_parts.h"
+#include "server/node/requests/shard_parts.h"
 
 namespace kvd::node {
 

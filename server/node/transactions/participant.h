@@ -10,8 +10,8 @@
 #include <optional>
 #include <utility>
 
+#include "server/node/requests/shard_parts.h"
 #include "server/node/requests/write_executor.h"
-#include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
 

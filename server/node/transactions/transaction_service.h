@@ -1,21 +1,22 @@
-// Connects the classes of this folder, and passes each errand, turn and event to the one that it
-// concerns. README.md explains the protocol.
+// Connects the classes of this folder and of ../barrier, which share the errands and the lock
+// table. It passes each errand, turn and event to the one that it concerns.
 //
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include "server/node/barrier/atomic_read.h"
+#include "server/node/barrier/cut.h"
+#include "server/node/barrier/holds.h"
+#include "server/node/barrier/pauses.h"
+#include "server/node/barrier/range_holds.h"
+#include "server/node/barrier/range_reader.h"
+#include "server/node/barrier/read_barrier.h"
 #include "server/node/core/counts.h"
 #include "server/node/requests/executor.h"
+#include "server/node/requests/shard_parts.h"
 #include "server/node/transactions/coordinator.h"
 #include "server/node/transactions/finisher.h"
-#include "server/node/transactions/holds.h"
-#include "server/node/transactions/moment_reader.h"
 #include "server/node/transactions/participant.h"
-#include "server/node/transactions/pauses.h"
-#include "server/node/transactions/range_gatherer.h"
-#include "server/node/transactions/range_holds.h"
-#include "server/node/transactions/range_reader.h"
-#include "server/node/transactions/shard_parts.h"
 
 namespace kvd::node {
 
@@ -41,10 +42,11 @@ class TransactionService final : public Executor {
   void AddTo(Counts& counts) const;
 
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
-  [[nodiscard]] MomentReader& reader() { return reader_; }
+  [[nodiscard]] AtomicReader& reader() { return reader_; }
+  [[nodiscard]] CutExecutor& cut_executor() { return cut_executor_; }
   [[nodiscard]] Holds& holds() { return holds_; }
   [[nodiscard]] RangeHolds& range_holds() { return range_holds_; }
-  [[nodiscard]] RangeGatherer& range_gatherer() { return range_gatherer_; }
+  [[nodiscard]] ReadBarrier& barrier() { return barrier_; }
   [[nodiscard]] RangeReader& range_reader() { return range_reader_; }
 
  private:
@@ -59,10 +61,11 @@ class TransactionService final : public Executor {
   Holds holds_{shard_};
   Pauses pauses_{shard_};
   RangeHolds range_holds_{shard_};
-  RangeGatherer range_gatherer_{shard_};
-  RangeReader range_reader_{shard_, range_gatherer_};
-  Coordinator coordinator_{shard_, finisher_, writes_, range_gatherer_, pauses_};
-  MomentReader reader_{shard_};
+  ReadBarrier barrier_{shard_};
+  RangeReader range_reader_{shard_, barrier_};
+  Coordinator coordinator_{shard_, finisher_, writes_, barrier_, pauses_};
+  AtomicReader reader_{shard_, barrier_};
+  CutExecutor cut_executor_{shard_, barrier_};
   Instant tick_at_ = shard_.context.now;
 };
 

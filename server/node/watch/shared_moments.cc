@@ -37,32 +37,30 @@ void SharedMoments::Begin(const Keys& keys, Wanted& wanted) {
   wanted.gives_up_at = wanted.gives_up_at.value_or(deadline);
   const WatchQuery query{keys.first, keys.second};
   const auto partitions = WatchedPartitions(query, context_.topology->key_placement());
-  // The other partitions would hold still in vain.
-  for (const PartitionId partition : partitions) {
-    if (routes_.LacksMajority(partition, /*may_relay=*/true, now))
-      return OnGathered(keys, {}, routes_.NoMajority(partition, /*is_write=*/false));
+  if (const auto partition = FindUnavailable(routes_, partitions, now)) {
+    return OnGathered(keys, {}, routes_.NoMajority(*partition, /*is_write=*/false));
   }
   held_ += partitions.size();
   const Moment moment{.number = ++last_number_, .as_of = clocks_.Median().value_or(0)};
-  gatherer_.Begin({.purpose = HoldPurpose::kMoment,
-                   .ranges = {{query.range()}},
-                   .deadline = deadline,
-                   .partitions = partitions},
-                  [this, keys, moment, held = partitions.size()](RangeGatherer::Outcome outcome) {
-                    held_ -= held;
-                    OnGathered(keys, moment, std::move(outcome));
-                  });
+  auto done = [this, keys, moment, held = partitions.size()](AtomicWatchPurpose::Outcome outcome) {
+    held_ -= held;
+    OnGathered(keys, moment, std::move(outcome));
+  };
+  barrier_.Start(
+      std::make_unique<AtomicWatchPurpose>(locks_.NewAge(), query.range(), partitions, done),
+      deadline);
 }
 
-void SharedMoments::OnGathered(const Keys& keys, Moment moment, RangeGatherer::Outcome outcome) {
+void SharedMoments::OnGathered(const Keys& keys, Moment moment,
+                               AtomicWatchPurpose::Outcome outcome) {
   Wanted& wanted = wanted_.at(keys);
   turns_.emplace(wanted.next_at, keys);
   if (auto* refusal = std::get_if<Refusal>(&outcome)) {
     if (context_.now < *wanted.gives_up_at) return;
     ended_.push_back({std::exchange(wanted.watches, {}), std::move(*refusal)});
   } else {
-    for (const auto& [partition, held] : std::get<RangeGatherer::Moment>(outcome).partitions)
-      moment.places.push_back({partition, held.index, held.time});
+    for (const auto& [partition, applied] : std::get<AtomicWatchPurpose::Positions>(outcome))
+      moment.places.push_back({partition, applied.index, applied.time});
     wanted.last = std::make_shared<const Moment>(std::move(moment));
     ended_.push_back({std::exchange(wanted.watches, {}), wanted.last});
   }

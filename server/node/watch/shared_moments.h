@@ -18,12 +18,14 @@
 #include <variant>
 #include <vector>
 
+#include "server/node/barrier/atomic_watch.h"
+#include "server/node/barrier/read_barrier.h"
 #include "server/node/core/context.h"
 #include "server/node/core/watch.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/requests/admission.h"
 #include "server/node/requests/routing_table.h"
-#include "server/node/transactions/range_gatherer.h"
 #include "server/node/watch/moment.h"
 
 namespace kvd::node {
@@ -34,12 +36,13 @@ class SharedMoments {
   static constexpr size_t kMaxHeldPartitions = 4096;  // Further holds wait for their turn.
 
   SharedMoments(const Context& context, const Admission& admission, const RoutingTable& routes,
-                const Clocks& clocks, RangeGatherer& gatherer)
+                const Clocks& clocks, LockTable& locks, ReadBarrier& barrier)
       : context_(context),
         admission_(admission),
         routes_(routes),
         clocks_(clocks),
-        gatherer_(gatherer) {}
+        locks_(locks),
+        barrier_(barrier) {}
 
   // The last moment of these keys, until the next hold may begin; else null.
   [[nodiscard]] MomentPtr Find(const WatchQuery& query) const;
@@ -75,13 +78,14 @@ class SharedMoments {
   };
 
   void Begin(const Keys& keys, Wanted& wanted);
-  void OnGathered(const Keys& keys, Moment moment, RangeGatherer::Outcome outcome);
+  void OnGathered(const Keys& keys, Moment moment, AtomicWatchPurpose::Outcome outcome);
 
   const Context& context_;
   const Admission& admission_;
   const RoutingTable& routes_;
   const Clocks& clocks_;
-  RangeGatherer& gatherer_;
+  LockTable& locks_;
+  ReadBarrier& barrier_;
 
   std::map<Keys, Wanted> wanted_;
   std::set<std::pair<Instant, Keys>> turns_;

@@ -26,7 +26,7 @@ TEST(ErrandReplyTest, EachReplyTravelsAsReleasedNodesSendIt) {
                         {Ask{}, TxnStatus(Committed{7}), Written{7}},
                         {Ask{}, TxnStatus(Aborted{}), Written{0}},
                         {Ask{}, busy, busy},
-                        {Hold{}, Held{}, Held{}},
+                        {Hold{}, LockGranted{}, Held{}},
                         {partition::Mark{}, Broken{}, Absent{}},
                         {Release{}, Unbroken{}, Written{}},
                         {Resume{}, Broken{}, Absent{}}}) {
@@ -34,6 +34,41 @@ TEST(ErrandReplyTest, EachReplyTravelsAsReleasedNodesSendIt) {
     const ErrandReply decoded = DecodeReply(step, released);
     EXPECT_EQ(decoded.index(), reply.index()) << Show(released);
     EXPECT_EQ(Show(EncodeReply(decoded)), Show(released));
+  }
+}
+
+TEST(ErrandReplyTest, EachPurposeUsesTheFieldsOfAGrantThatReleasedNodesUse) {
+  struct Row {
+    Errand::Step step;
+    LockGranted::Reply reply;
+    Held released;
+  };
+  const Grant grant{1, 2};
+  const std::vector<Found> values{{"v", 3}};
+  const std::vector<partition::Vote> votes{{PartitionId{4}, 5}};
+  const std::vector<RangeDigest> digests{{6, 7}};
+  const auto range_hold = [](HoldPurpose purpose) {
+    return RangeHold{.age = {}, .purpose = purpose};
+  };
+  const std::vector<Row> rows{
+      {Hold{},
+       KeysRead{values, 8, kN2, true},
+       {.grant = grant, .values = values, .bytes = 8, .owner = kN2, .is_contended = true}},
+      {partition::Mark{}, MarkApplied{votes, 9}, {.grant = grant, .votes = votes, .stamp = 9}},
+      {range_hold(HoldPurpose::kSnapshot), StateOpened{}, {.grant = grant}},
+      {range_hold(HoldPurpose::kSnapshot), StateOpened{10}, {.grant = grant, .snapshot = 10}},
+      {range_hold(HoldPurpose::kCheck),
+       RangesDigested{digests},
+       {.grant = grant, .digests = digests}},
+      {range_hold(HoldPurpose::kMoment),
+       AppliedPosition{11, 12},
+       {.grant = grant, .index = 11, .time = 12}}};
+  for (const auto& [step, reply, released] : rows) {
+    SCOPED_TRACE(reply.index());
+    EXPECT_EQ(std::get<Held>(EncodeReply(LockGranted{grant, reply})), released);
+    const auto decoded = std::get<LockGranted>(DecodeReply(step, released));
+    EXPECT_EQ(decoded.reply.index(), reply.index());
+    EXPECT_EQ(std::get<Held>(EncodeReply(decoded)), released);
   }
 }
 

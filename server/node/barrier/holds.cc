@@ -1,11 +1,11 @@
-#include "server/node/transactions/holds.h"
+#include "server/node/barrier/holds.h"
 
 #include <algorithm>
 #include <variant>
 #include <vector>
 
 #include "common/check.h"
-#include "server/node/transactions/range_holds.h"
+#include "server/node/barrier/range_holds.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -51,9 +51,9 @@ void Holds::OnTurn(Ticket ticket) {
   shard_.router.table().Move(ticket, Stage::kReading, shard_.context.now);
   KVD_CHECK(!reading_.contains(ticket), "a hold has one turn at a time");
   Reading& reading = reading_[ticket];
-  reading.held.grant = {shard_.TermOf(errand.partition), ticket.value};
-  reading.held.owner = shard_.context.self;
-  reading.held.values.resize(errand.items.writes.size());
+  reading.grant = {shard_.TermOf(errand.partition), ticket.value};
+  reading.found.owner = shard_.context.self;
+  reading.found.values.resize(errand.items.writes.size());
   unread_.push_back(ticket);
   ReadOn();
 }
@@ -65,7 +65,7 @@ void Holds::ReadOn() {
     const Request& request = shard_.RequestOf(ticket);
     const std::vector<KeyWrite>& keys = ErrandOf(request).items.writes;
     const bool is_held = shard_.locks.Find(request.partition, {request.age, ticket}) != nullptr;
-    const bool goes_on = is_held && reading.status.ok() && reading.held.bytes <= kMaxReadBytes;
+    const bool goes_on = is_held && reading.status.ok() && reading.found.bytes <= kMaxReadBytes;
     if (goes_on) {
       const Ticket read{std::exchange(next_read_, next_read_ + shard_.context.shard.count)};
       shard_.effects.reads.push_back({read, request.partition, keys[reading.asked].key,
@@ -95,10 +95,10 @@ void Holds::OnRead(Ticket read, StatusOr<std::optional<storage::StoredValue>> va
   reading.status.Update(value.status());
   if (value.ok() && value->has_value()) {
     storage::StoredValue& stored = **value;
-    reading.held.bytes += stored.value.size();
-    if (reading.held.bytes > HoldOf(shard_.RequestOf(ticket)).max_bytes)
+    reading.found.bytes += stored.value.size();
+    if (reading.found.bytes > HoldOf(shard_.RequestOf(ticket)).max_bytes)
       stored.value = std::string();
-    reading.held.values[item] = FoundOf(std::move(stored));
+    reading.found.values[item] = FoundOf(std::move(stored));
   }
   EndIfRead(ticket, reading);
   ReadOn();
@@ -119,29 +119,29 @@ void Holds::OnAllRead(Ticket ticket, Reading reading) {
     return shard_.Reply(ticket, Broken{});
   }
   KVD_CHECK(claim->state == Claim::State::kGranted, "a hold reads only while it is granted");
-  Held& held = reading.held;
-  if (held.bytes > hold.max_bytes) held.values.clear();
-  if (!JudgeExpiry(ticket, held, *claim)) return;
+  KeysRead& read = reading.found;
+  if (read.bytes > hold.max_bytes) read.values.clear();
+  if (!JudgeExpiry(ticket, read, *claim)) return;
   shard_.locks.Renew(*claim);
   if (!IsIntact(*claim)) return shard_.Reply(ticket, Broken{});
-  held.is_contended = hold.reserves && shard_.locks.IsContended(request.partition, place);
+  read.is_contended = hold.reserves && shard_.locks.IsContended(request.partition, place);
   if (!hold.is_alone) {
     claim->kept_until = request.deadline;
-    return shard_.Reply(ticket, std::move(held));
+    return shard_.Reply(ticket, LockGranted{reading.grant, std::move(read)});
   }
   if (!hold.reserves) {
     shard_.locks.Remove(request.partition, place);
     shard_.locks.EndReservation(request.partition, hold.age);
   }
-  shard_.gets.AnswerIfOwner(ticket, std::move(held));
+  shard_.gets.AnswerIfOwner(ticket, LockGranted{reading.grant, std::move(read)});
 }
 
 // As for a get, only the log decides that a key has expired, and a locked key does not.
-bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
+bool Holds::JudgeExpiry(Ticket ticket, KeysRead& read, Claim& claim) {
   const Request& request = shard_.RequestOf(ticket);
   const PartitionId partition = request.partition;
-  for (size_t item = 0; item < held.values.size(); ++item) {
-    Found& found = held.values[item];
+  for (size_t item = 0; item < read.values.size(); ++item) {
+    Found& found = read.values[item];
     const UnixMillis end = found.expires_at;
     if (end == 0) continue;
     if (const UnixMillis now = shard_.expiry.Now(partition); now < end) {
@@ -167,22 +167,11 @@ bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
 void Holds::OnRelease(Ticket ticket, const Request& request) {
   shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
-  const auto [age, grant, keeps, snapshot] = std::get<Release>(ErrandOf(request).step);
-  Claim* claim = shard_.locks.Find(partition, {age, Ticket{grant.number}});
-  bool is_unbroken = grant.term == shard_.TermOf(partition) && claim != nullptr &&
-                     IsIntact(*claim) &&
-                     !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
-  if (partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant)) {
-    const auto other = shard_.locks.QueueOf(partition).lower_bound({age, Ticket{}});
-    is_unbroken = other != shard_.locks.QueueOf(partition).end() && other->first.first == age;
-  }
-  if (partition::IsBroken(partition::RangeRule::kHoldFiles)) {
-    for (const auto& [place, other] : shard_.locks.QueueOf(partition)) {
-      if (place.first != age || !other.opened || snapshot == 0) continue;
-      claim = shard_.locks.Find(partition, place);
-      is_unbroken = true;
-    }
-  }
+  const Release release = std::get<Release>(ErrandOf(request).step);
+  const auto& [age, grant, keeps, snapshot] = release;
+  Claim* claim = FindReleased(partition, release);
+  const bool is_unbroken = claim != nullptr && IsIntact(*claim) &&
+                           !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
   const bool files = is_unbroken && snapshot != 0 && claim != nullptr && claim->opened;
   const bool has_room = !files || shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
   const bool skips_confirmation = claim != nullptr && claim->kind == Claim::Kind::kRangeHold &&
@@ -198,15 +187,30 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
   shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }
 
-// Ends all holds of a read, also the copies that a repeated errand has made.
-void Holds::Cancel(PartitionId partition, const Age& age) {
+std::vector<Ticket> Holds::HoldsOf(PartitionId partition, const Age& age) const {
   std::vector<Ticket> tickets;
   const LockTable::Queue& queue = shard_.locks.QueueOf(partition);
   for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;
        ++at) {
     if (at->second.holds() || at->second.reserves()) tickets.push_back(at->first.second);
   }
-  for (const Ticket ticket : tickets) {
+  return tickets;
+}
+
+// Only the hold that gave the reply counts. A late copy of it may have seen a later state.
+Claim* Holds::FindReleased(PartitionId partition, const Release& release) const {
+  for (const Ticket hold : HoldsOf(partition, release.age)) {
+    if (release.grant == Grant{shard_.TermOf(partition), hold.value} ||
+        partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant) ||
+        partition::IsBroken(partition::RangeRule::kHoldFiles)) {
+      return shard_.locks.Find(partition, {release.age, hold});
+    }
+  }
+  return nullptr;
+}
+
+void Holds::Cancel(PartitionId partition, const Age& age) {
+  for (const Ticket ticket : HoldsOf(partition, age)) {
     shard_.locks.Remove(partition, {age, ticket});
     const Request* request = shard_.Find(ticket);
     if (request != nullptr && request->stage == Stage::kQueued) shard_.Reply(ticket, Broken{});

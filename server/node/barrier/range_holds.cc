@@ -1,4 +1,4 @@
-#include "server/node/transactions/range_holds.h"
+#include "server/node/barrier/range_holds.h"
 
 #include <fmt/format.h>
 
@@ -64,9 +64,8 @@ void RangeHolds::OnTurn(Ticket ticket) {
     claim->kept_until = request.deadline;
   }
   Part part{ticket,
-            {.grant = {shard_.TermOf(partition), ticket.value},
-             .index = shard_.router.AppliedOf(partition),
-             .time = shard_.expiry.TimeOf(partition)}};
+            {shard_.TermOf(partition), ticket.value},
+            {shard_.router.AppliedOf(partition), shard_.expiry.TimeOf(partition)}};
   if (hold.purpose == HoldPurpose::kMoment) return Answer(partition, std::move(part));
   shard_.router.table().Move(ticket, Stage::kReading, shard_.context.now);
   auto reading = std::ranges::find_if(unread_, [&](const Reading& each) {
@@ -84,7 +83,7 @@ void RangeHolds::Restart(Reading reading) {
   reading.range = reading.keys = 0;
   for (auto& [partition, part] : reading.parts) {
     if (reading.hold.purpose == HoldPurpose::kCheck)
-      part.held.digests.assign(reading.hold.ranges.size(), {});
+      part.digests.assign(reading.hold.ranges.size(), {});
   }
   KeyRange first = reading.hold.ranges.front().keys;
   Read(std::move(reading), std::move(first));
@@ -99,7 +98,7 @@ void RangeHolds::Read(Reading reading, KeyRange rest) {
               {},
               shard_.RequestOf(ticket).deadline};
   for (const auto& [partition, part] : reading.parts)
-    job.sources.push_back({.partition = partition, .applied = part.held.index, .opens = opens});
+    job.sources.push_back({.partition = partition, .applied = part.applied.index, .opens = opens});
   shard_.effects.scans.push_back(std::move(job));
   reading_.emplace(ticket, std::move(reading));
 }
@@ -141,7 +140,7 @@ void RangeHolds::SumUp(Reading& reading, const ScanPage& page) const {
   for (const ScanEntry& entry : page.entries) {
     const PartitionId partition = placement.PartitionOf(entry.key);
     Part& part = reading.parts.at(partition);
-    part.held.digests[reading.range].Add(entry.version);
+    part.digests[reading.range].Add(entry.version);
     ++reading.keys;
     if (entry.expires_at == 0 || IsBroken(RangeRule::kCheckIgnoresExpiry)) continue;
     bool is_locked = false;
@@ -151,6 +150,12 @@ void RangeHolds::SumUp(Reading& reading, const ScanPage& page) const {
     if (!is_locked && (part.first_expiry == 0 || entry.expires_at < part.first_expiry))
       part.first_expiry = entry.expires_at;
   }
+}
+
+LockGranted RangeHolds::GrantOf(HoldPurpose purpose, Part& part) {
+  if (purpose == HoldPurpose::kCheck) return {part.grant, RangesDigested{std::move(part.digests)}};
+  if (purpose == HoldPurpose::kMoment) return {part.grant, part.applied};
+  return {part.grant, StateOpened{}};
 }
 
 void RangeHolds::Answer(PartitionId partition, Part part) {
@@ -165,28 +170,30 @@ void RangeHolds::Answer(PartitionId partition, Part part) {
   }
   if (hold.is_alone) {
     shard_.locks.Remove(partition, place);
-    return AnswerAlone(partition, std::move(part));
+    return AnswerAlone(partition, hold.purpose, std::move(part));
   }
   claim->first_expiry = part.first_expiry;
   claim->opened = std::move(part.opened);
   shard_.locks.Renew(*claim);
-  shard_.Reply(part.ticket, std::move(part.held));
+  shard_.Reply(part.ticket, GrantOf(hold.purpose, part));
 }
 
 // No Release follows, so the owner draws the id of a snapshot. A late copy of the hold gets
 // another.
-void RangeHolds::AnswerAlone(PartitionId partition, Part part) {
+void RangeHolds::AnswerAlone(PartitionId partition, HoldPurpose purpose, Part part) {
   const Context& context = shard_.context;
   if (storage::HasExpired(part.first_expiry, shard_.expiry.Now(partition)))
     return shard_.Reply(part.ticket, Broken{});
+  LockGranted granted = GrantOf(purpose, part);
   if (part.opened) {
     ByteWriter name;
     name.Integers(context.self.value, context.incarnation.nonce, part.ticket.value);
-    part.held.snapshot = Hash64(name.bytes()) | 1U;
-    if (!shard_.cuts.KeepOfSnapshot(part.held.snapshot, partition, std::move(part.opened)))
+    const uint64_t id = Hash64(name.bytes()) | 1U;
+    granted.reply = StateOpened{id};
+    if (!shard_.cuts.KeepOfSnapshot(id, partition, std::move(part.opened)))
       return shard_.Reply(part.ticket, TooManySnapshots(context));
   }
-  shard_.gets.AnswerIfOwner(part.ticket, std::move(part.held));
+  shard_.gets.AnswerIfOwner(part.ticket, std::move(granted));
 }
 
 }  // namespace kvd::node

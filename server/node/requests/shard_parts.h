@@ -1,4 +1,4 @@
-// The parts of a shard that all classes of this folder work with.
+// The parts of a shard that transactions and read barriers work with.
 //
 // Pure. Threading: confined to the node.
 #pragma once

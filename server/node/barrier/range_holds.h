@@ -13,7 +13,7 @@
 #include <map>
 #include <vector>
 
-#include "server/node/transactions/shard_parts.h"
+#include "server/node/requests/shard_parts.h"
 
 namespace kvd::node {
 
@@ -36,7 +36,9 @@ class RangeHolds {
  private:
   struct Part {
     Ticket ticket;
-    Held held;
+    Grant grant;
+    AppliedPosition applied;  // Where the partition stood when the hold was granted.
+    std::vector<RangeDigest> digests = {};
     UnixMillis first_expiry = 0;  // As in Claim.
     KeptCuts::State opened = {};
     bool is_lost = false;  // The replica was deleted during a read.
@@ -52,8 +54,9 @@ class RangeHolds {
   void Read(Reading reading, KeyRange rest);
   void Restart(Reading reading);
   void SumUp(Reading& reading, const ScanPage& page) const;
+  [[nodiscard]] static LockGranted GrantOf(HoldPurpose purpose, Part& part);
   void Answer(PartitionId partition, Part part);
-  void AnswerAlone(PartitionId partition, Part part);
+  void AnswerAlone(PartitionId partition, HoldPurpose purpose, Part part);
 
   const ShardParts& shard_;
   std::vector<Reading> unread_;

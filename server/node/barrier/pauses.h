@@ -9,7 +9,7 @@
 #include <map>
 #include <optional>
 
-#include "server/node/transactions/shard_parts.h"
+#include "server/node/requests/shard_parts.h"
 #include "server/partition/state_machines.h"
 
 namespace kvd::node {

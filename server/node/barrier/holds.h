@@ -10,9 +10,10 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include <deque>
-#include "server/node/transactions/shard_parts.h"
+#include "server/node/requests/shard_parts.h"
 
 namespace kvd::node {
 
@@ -35,7 +36,8 @@ class Holds {
   static constexpr uint64_t kFirstRead = uint64_t{1} << 63U;
 
   struct Reading {
-    Held held;
+    Grant grant;
+    KeysRead found;
     size_t asked = 0;
     size_t in_flight = 0;
     bool is_asked = false;  // No further key will be.
@@ -48,7 +50,11 @@ class Holds {
   void OnAllRead(Ticket ticket, Reading reading);
 
   // Makes the expired values absent. False: the hold has to wait, and will read again.
-  [[nodiscard]] bool JudgeExpiry(Ticket ticket, Held& held, Claim& claim);
+  [[nodiscard]] bool JudgeExpiry(Ticket ticket, KeysRead& read, Claim& claim);
+
+  // The holds of one read. There are several if its errand was repeated.
+  [[nodiscard]] std::vector<Ticket> HoldsOf(PartitionId partition, const Age& age) const;
+  [[nodiscard]] Claim* FindReleased(PartitionId partition, const Release& release) const;
   void Cancel(PartitionId partition, const Age& age);
 
   const ShardParts& shard_;

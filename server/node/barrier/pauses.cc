@@ -1,4 +1,4 @@
-#include "server/node/transactions/pauses.h"
+#include "server/node/barrier/pauses.h"
 
 #include <fmt/format.h>
 
@@ -60,14 +60,15 @@ void Pauses::OnMarkApplied(PartitionId partition, const partition::CutState& sta
   Pause& pause = last_[partition];
   if (!pause.ticket || shard_.router.AppliedOf(partition) < pause.grant.number) return;
   if (!IsUnbroken(partition, pause.grant)) return End(partition, pause);
-  Held held{.grant = pause.grant};
+  MarkApplied mark;
   if (state.unchanged_since && state.snapshot->applied().index == pause.grant.number) {
-    held.stamp = StampOf(shard_, partition, pause.grant.term, *state.unchanged_since);
+    mark.fingerprint = StampOf(shard_, partition, pause.grant.term, *state.unchanged_since);
   }
   for (const auto& [attempt, record] : shard_.locks.Of(partition).list().records) {
-    held.votes.insert(held.votes.end(), record->votes.begin(), record->votes.end());
+    mark.votes.insert(mark.votes.end(), record->votes.begin(), record->votes.end());
   }
-  shard_.Reply(*std::exchange(pause.ticket, std::nullopt), std::move(held));
+  shard_.Reply(*std::exchange(pause.ticket, std::nullopt),
+               LockGranted{pause.grant, std::move(mark)});
 }
 
 void Pauses::OnResume(Ticket ticket, const Request& request) {

@@ -1,4 +1,4 @@
-#include "server/node/transactions/shard_parts.h"
+#include "server/node/requests/shard_parts.h"
 
 #include <fmt/format.h>
 

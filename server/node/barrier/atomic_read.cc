@@ -1,0 +1,149 @@
+#include "server/node/barrier/atomic_read.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/bytes.h"
+#include "server/node/requests/refusals.h"
+
+namespace kvd::node {
+namespace {
+
+// How much the partitions of a read may send together, before it is known whether its values fit.
+constexpr uint64_t kMaxGatheredBytes = uint64_t{4} * kMaxReadBytes;
+
+Refusal TooMuchToRead(uint64_t bytes) {
+  return {
+      .reason = Reason::kValueTooLarge,
+      .message = fmt::format("the values are {} or more, an atomic read returns {} at "
+                             "most; read fewer keys at a time",
+                             FormatBytesBeside(bytes, kMaxReadBytes), FormatBytes(kMaxReadBytes)),
+      .metadata = {{"field", "keys"}, {"limit", std::to_string(kMaxReadBytes)}}};
+}
+
+KeyWrite ItemToHold(const AtomicRead& read, size_t i) {
+  KeyWrite item{.key = read.keys[i], .action = KeyWrite::Action::kCheck};
+  if (i < read.cached.size() && read.cached[i] != 0) item.if_version = read.cached[i];
+  return item;
+}
+
+class AtomicReadPurpose final : public ReadBarrier::Purpose {
+ public:
+  AtomicReadPurpose(const ShardParts& shard, Ticket ticket) : shard_(shard), ticket_(ticket) {
+    const AtomicRead& asked = read();
+    age_ = asked.reservation.stamp != 0 ? asked.reservation : shard.locks.NewAge();
+    const KeyPlacement placement = shard.context.topology->key_placement();
+    for (size_t i = 0; i < asked.keys.size(); ++i) {
+      shares_[placement.PartitionOf(asked.keys[i])].positions.push_back(i);
+    }
+    const auto max_bytes = std::min<uint64_t>(kMaxGatheredBytes / shares_.size(), kMaxReadBytes);
+    for (auto& [partition, share] : shares_) {
+      partitions_.push_back(partition);
+      share.max_bytes = static_cast<uint32_t>(max_bytes);
+    }
+  }
+
+  [[nodiscard]] std::span<const PartitionId> partitions() const override { return partitions_; }
+  [[nodiscard]] bool IsAbandoned() const override { return shard_.Find(ticket_) == nullptr; }
+
+  void BeginRound(uint32_t /*round*/) override {
+    bytes_ = 0;
+    for (auto& [partition, share] : shares_) share.reply = {};
+  }
+
+  [[nodiscard]] Errand LockRequest(PartitionId partition) const override {
+    const AtomicRead& asked = read();
+    const Share& share = shares_.at(partition);
+    Errand errand{partition, Hold{.age = age_,
+                                  .omit_values = asked.omit_values,
+                                  .max_bytes = share.max_bytes,
+                                  .is_alone = !NeedsRelease(),
+                                  .reserves = asked.reserves,
+                                  .is_firm = asked.is_firm}};
+    for (const size_t i : share.positions) errand.items.writes.push_back(ItemToHold(asked, i));
+    return errand;
+  }
+
+  // A partition whose values exceed its share gets what it needs in the next round.
+  [[nodiscard]] Verdict OnGranted(PartitionId partition, LockGranted granted) override {
+    Share& share = shares_.at(partition);
+    share.reply = std::get<KeysRead>(std::move(granted.reply));
+    bytes_ += share.reply.bytes;
+    is_contended_ = is_contended_ || share.reply.is_contended;
+    if (bytes_ > kMaxReadBytes) return {.refusal = TooMuchToRead(bytes_)};
+    if (share.reply.bytes <= share.max_bytes) return {};
+    share.max_bytes =
+        static_cast<uint32_t>(std::min<uint64_t>(2 * share.reply.bytes, kMaxReadBytes));
+    return {.needs_another_round = true};
+  }
+
+  [[nodiscard]] Errand ReleaseRequest(PartitionId partition, Grant grant,
+                                      bool /*is_intact*/) const override {
+    return {partition, Release{.age = age_, .grant = grant, .keeps = read().reserves}};
+  }
+
+  [[nodiscard]] Errand CancelRequest(PartitionId partition) const override {
+    return {partition, Release{.age = age_}};
+  }
+
+  [[nodiscard]] Refusal GiveUp(bool /*is_out_of_rounds*/) const override {
+    return Busy(shard_.RequestOf(ticket_));
+  }
+
+  void OnConsistent() override {
+    Values answer;
+    if (read().reserves) answer.reservation = age_;
+    answer.is_contended = is_contended_;
+    answer.values.resize(read().keys.size());
+    answer.served.resize(read().keys.size());
+    for (auto& [partition, share] : shares_) {
+      const std::string owner = shard_.context.NameOf(share.reply.owner);
+      for (size_t i = 0; i < share.positions.size(); ++i) {
+        answer.values[share.positions[i]] = std::move(share.reply.values[i]);
+        answer.served[share.positions[i]] = {partition, owner};
+      }
+    }
+    shard_.router.Finish(ticket_, std::move(answer));
+  }
+
+  void OnFailed(Refusal refusal) override { shard_.router.Finish(ticket_, std::move(refusal)); }
+
+ private:
+  // One partition's share of the read.
+  struct Share {
+    std::vector<size_t> positions = {};  // Where its keys are in AtomicRead::keys.
+    uint32_t max_bytes = 0;
+    KeysRead reply = {};
+  };
+
+  // REQUIRES: the read is not abandoned.
+  [[nodiscard]] const AtomicRead& read() const {
+    return std::get<AtomicRead>(shard_.RequestOf(ticket_).operation);
+  }
+
+  const ShardParts& shard_;
+  const Ticket ticket_;
+  Age age_;
+  std::vector<PartitionId> partitions_;
+  std::map<PartitionId, Share> shares_;
+  uint64_t bytes_ = 0;  // The size of the values that the present round has found.
+  bool is_contended_ = false;
+};
+
+}  // namespace
+
+void AtomicReader::Execute(Ticket ticket, Request& /*request*/) {
+  barrier_.StartForClient(ticket, std::make_unique<AtomicReadPurpose>(shard_, ticket));
+}
+
+}  // namespace kvd::node
