@@ -3,7 +3,7 @@
 //   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers,
 //                          Subrequests
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
-//   scans                  ScanService
+//   scans                  ScanService, ReadBounds
 //   watches                WatchService
 //   transactions           LockTable, TransactionService with its ReadBarrier, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
@@ -64,6 +64,7 @@
 #include "server/node/requests/routing_table.h"
 #include "server/node/requests/subrequests.h"
 #include "server/node/requests/write_executor.h"
+#include "server/node/scan/read_bounds.h"
 #include "server/node/scan/scan_service.h"
 #include "server/node/transactions/transaction_service.h"
 #include "server/node/watch/watch_service.h"
@@ -134,6 +135,7 @@ struct NodeParts {
       options.handback, options.replicas, context, peers, replicas, disk, damage, stalls};
   Clocks clocks{context};
   Expiry expiry{context, effects, replicas, clocks};
+  ReadBounds bounds{options.recent_changes};
   RequestTable table;
   LockTable locks{context, table, replicas, clocks};
   KeptCuts cuts{context, outbox, peers};

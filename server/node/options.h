@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "server/node/core/settings.h"
 #include "server/node/core/shard.h"
 #include "server/node/replicas/recovery.h"
+#include "server/storage/recent_changes.h"
 #include "server/topology/founding.h"
 #include "server/topology/incarnation_table.h"
 
@@ -54,6 +56,9 @@ struct NodeOptions {
   OutvotedMarks outvoted = {};                             // Of all shards.
   bool was_damaged = false;  // An earlier process has found damage. See ForgetEarlierDamage().
   std::vector<Duration> crashed_ago = {};  // Since the last orderly stop, the oldest first.
+
+  // StateMachines::changes() of every shard, in order. Without them, every atomic read takes locks.
+  std::vector<std::shared_ptr<const storage::ShardChanges>> recent_changes = {};
 };
 
 // Splits the options of a whole node into those for each of its `count` shards.

@@ -99,6 +99,7 @@ class Run {
 
   [[nodiscard]] storage::AppliedRecord& applied() { return applied_; }
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
+  [[nodiscard]] std::vector<storage::RemovedKey> TakeRemoved() { return keys_.TakeRemoved(); }
   [[nodiscard]] bool has_writes() const { return has_writes_; }
   [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
   [[nodiscard]] const std::optional<Checkpoint>& checkpoint() const { return checkpoint_; }
@@ -235,6 +236,7 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
   const bool is_checked = run.checkpoint() && std::holds_alternative<Check>(*run.checkpoint());
   if (run.has_writes() || is_checked) no_writes_after_ = applied_.index;
   counts_ = run.counts();
+  removed_ = run.TakeRemoved();
   has_changed_transactions_ = run.has_changed_transactions();
   checkpoint_ = run.checkpoint();
   return outcomes;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <span>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -55,6 +56,9 @@ class Applier {
                                                      const AfterExpiredKey& after_key = {},
                                                      EventBatch::Builder* events = nullptr);
 
+  // The keys that the last Apply() has removed. See KeySpace::TakeRemoved().
+  [[nodiscard]] std::vector<storage::RemovedKey> TakeRemoved() { return std::move(removed_); }
+
   // Deletes some of the trash, and finds expired keys (ExpiryIndex::Sweep()). The key of an expired
   // draft is among them, because any further entry ends that draft.
   [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, storage::Store& store,
@@ -95,6 +99,7 @@ class Applier {
   SharedHistory history_;
   PartLedger ledger_;
   RunCounts counts_;
+  std::vector<storage::RemovedKey> removed_;
   bool has_changed_transactions_ = false;
   std::optional<Checkpoint> checkpoint_;
 };

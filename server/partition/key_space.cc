@@ -70,6 +70,7 @@ void KeySpace::Erase(const std::string& key, const Before& before) {
   const bool has_expired = before.is_known && !before.exists;
   const auto kind = has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted;
   const Index index = applied_.index + 1;
+  removed_.push_back({index, key});
   if (applied_.reign_nonce) removals_.Add(index, key, kind, applied_.removals);
   if (events_ != nullptr) events_->Add({.kind = kind, .version = index, .key = key});
 }
@@ -81,11 +82,13 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   if (after_key_) after_key_();
 }
 
-Status KeySpace::IndexAgain(const std::string& key) {
+Status KeySpace::OnUnlocked(const std::string& key) {
   KVD_ASSIGN_OR_RETURN(const Before now, Find(key, Need::kHead));
   if (now.stored && now.stored->expires_at != 0) {
     index_.Add({.due = now.stored->expires_at, .key = key}, index_changes_);
   }
+  // The key vanishes with this entry, although its expiry time passed earlier.
+  if (now.stored && !now.exists) removed_.push_back({applied_.index + 1, key});
   return OkStatus();
 }
 

@@ -8,8 +8,9 @@
 #include <map>
 #include <optional>
 #include <string>
-
+#include <utility>
 #include <vector>
+
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
@@ -17,6 +18,7 @@
 #include "server/partition/expiry_index.h"
 #include "server/partition/part_space.h"
 #include "server/partition/removals.h"
+#include "server/storage/recent_changes.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -72,13 +74,16 @@ class KeySpace {
 
   void Expire(const std::string& key, const Before& before);
 
-  // Adds the key to the expiry index, if it is stored and has an expiry time.
-  [[nodiscard]] Status IndexAgain(const std::string& key);
+  // Call this when an intent no longer locks the key, so that the key can expire again.
+  [[nodiscard]] Status OnUnlocked(const std::string& key);
 
   void CountTouched(uint64_t bytes) { counts_.touched_bytes += bytes; }
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
 
   void MoveChangesTo(storage::StoreBatch& batch);
+
+  // The keys that were erased, and those that only a lock had kept from expiring.
+  [[nodiscard]] std::vector<storage::RemovedKey> TakeRemoved() { return std::move(removed_); }
 
  private:
   struct Change {
@@ -98,6 +103,7 @@ class KeySpace {
   EventBatch::Builder* const events_;
   std::map<std::string, Change> changed_;
   storage::StoreBatch index_changes_;
+  std::vector<storage::RemovedKey> removed_;
   RunCounts counts_;
 };
 

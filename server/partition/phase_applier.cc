@@ -78,7 +78,7 @@ Status PhaseApplier::Apply(const Finish& finish, Index index) {
   if (commits) KVD_RETURN_IF_ERROR(WritePrepared(intent->items, index, keys_));
   if (!intent->locks_expiring) return OkStatus();
   // A sweep takes a key that has expired under its lock out of the expiry index.
-  for (const KeyWrite& item : intent->items) KVD_RETURN_IF_ERROR(keys_.IndexAgain(item.key));
+  for (const KeyWrite& item : intent->items) KVD_RETURN_IF_ERROR(keys_.OnUnlocked(item.key));
   return OkStatus();
 }
 

@@ -29,13 +29,18 @@ enum class TransactionRule : uint8_t {
 };
 
 enum class ReadRule : uint8_t {
-  kIndexIgnoresIntents,  // A page from the key index does not look for locks.
-  kScanSkipsApplying,    // A follower reads a page before it has applied the read indexes.
-  kAnyReignCounts,       // A cursor within the log is taken to be of this history.
-  kRemovalsAreGuessed,   // A watcher that catches up is told of the last attempt to delete a key.
-  kAsOfIsNow,            // An owner says that it has told all changes up to the present.
-  kReaderIgnoresGate,    // A lookup counts although its replica was replaced meanwhile.
-  kAnyCacheCounts,       // A read that names a cached version never gets the value.
+  kIndexIgnoresIntents,   // A page from the key index does not look for locks.
+  kScanSkipsApplying,     // A follower reads a page before it has applied the read indexes.
+  kAnyReignCounts,        // A cursor within the log is taken to be of this history.
+  kRemovalsAreGuessed,    // A watcher that catches up is told of the last attempt to delete a key.
+  kAsOfIsNow,             // An owner says that it has told all changes up to the present.
+  kReaderIgnoresGate,     // A lookup counts although its replica was replaced meanwhile.
+  kAnyCacheCounts,        // A read that names a cached version never gets the value.
+  kBoundIgnoresVersions,  // An atomic read misses a put after its bound.
+  kBoundIgnoresRemovals,  // An atomic read misses a deletion after its bound.
+  kBoundIgnoresExpiry,    // An atomic read misses that a key has expired after its bound.
+  kBoundIgnoresIntents,   // An atomic read misses a transaction that is not finished.
+  kReaderNotesBounds,     // Each reader takes its own applied index as the bound.
 };
 
 enum class RangeRule : uint8_t {

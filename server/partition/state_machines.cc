@@ -52,7 +52,8 @@ void LoadAhead(const ApplyJob& job, const LookupMap<PartitionId, Applier>& appli
 // Applies `entries` in one or more batches. Each batch is written to the store at once, while its
 // keys and values are still in the CPU cache.
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
-                const AfterExpiredKey& after_key, bool is_watched, Applied& done) {
+                storage::RecentChanges& changes, const AfterExpiredKey& after_key, bool is_watched,
+                Applied& done) {
   EventBatch::Builder events;
   bool has_changed_transactions = false;
   const SharedHistory history = applier.history();
@@ -62,6 +63,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     batch.changes().reserve(entries.size() + 2);
     KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, batch, after_key,
                                                       is_watched ? &events : nullptr));
+    changes.Note(applier.applied().index, applier.applied().time, applier.TakeRemoved());
     KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());
     is_watched = is_watched && events.bytes() <= kMaxAppliedEventBytes;
@@ -162,12 +164,14 @@ Status StateMachines::OpenOne(const storage::GroupExtent& log) {
 }
 
 Applier& StateMachines::Start(PartitionId partition, Applier&& applier) {
+  changes_->FindOrAdd(partition).Open(applier.applied().index, applier.applied().time);
   gate_.Open(partition, applier.applied().generation);
   return appliers_.try_emplace(partition, std::move(applier)).first->second;
 }
 
 void StateMachines::Stop(PartitionId partition) {
   gate_.Shut(partition);
+  changes_->FindOrAdd(partition).Close();
   appliers_.erase(partition);
   halted_.erase(partition);
 }
@@ -282,8 +286,9 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     std::vector<storage::LogEntry> joined;
     if (of_one.size() > 1) entries = joined = Join(of_one);
     done.push_back({.partition = partition, .outcomes = {}});
-    Status status = ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key,
-                             of_one.back()->is_watched, done.back());
+    Status status =
+        ApplyAll(entries, ApplierOf(*of_one.front()), store_, changes_->FindOrAdd(partition),
+                 after_key, of_one.back()->is_watched, done.back());
     if (status.ok()) continue;
     if (status.code() != StatusCode::kDataLoss) return status;
     // The applier's sessions and intents have changed already, so it is of no further use.

@@ -7,7 +7,7 @@
 // A partition *halts* if damage keeps it from being loaded, or from applying an entry. It then
 // applies nothing and cannot be read, until a snapshot replaces it or it is dropped.
 //
-// Threading: confined to the applier thread, except FlushData(), gate() and store().
+// Threading: confined to the applier thread, except FlushData(), gate(), changes() and store().
 #pragma once
 
 #include <functional>
@@ -25,6 +25,7 @@
 #include "server/partition/snapshot.h"
 #include "server/storage/log.h"
 #include "server/storage/read_gate.h"
+#include "server/storage/recent_changes.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -115,6 +116,9 @@ class StateMachines {
   // Says when other threads may look up keys in store(). Threading: thread-safe.
   [[nodiscard]] const storage::ReadGate& gate() const { return gate_; }
 
+  // What the replicas have applied lately. Threading: thread-safe.
+  [[nodiscard]] std::shared_ptr<const storage::ShardChanges> changes() const { return changes_; }
+
   // The underlying store, for scans by ReadPage() (scan_read.h). Threading: thread-safe.
   [[nodiscard]] const storage::Store& store() const { return store_; }
 
@@ -191,6 +195,7 @@ class StateMachines {
   LookupMap<PartitionId, Applier> appliers_;
   std::map<PartitionId, Halt> halted_;
   storage::ReadGate gate_;  // Open for the partitions of `appliers_`.
+  std::shared_ptr<storage::ShardChanges> changes_ = std::make_shared<storage::ShardChanges>();
 };
 
 }  // namespace kvd::partition

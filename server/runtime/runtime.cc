@@ -70,6 +70,7 @@ void Runtime::Start(driver::Transport& transport) {
       std::make_unique<Appliers>(machines_, log_, clock_, options_.flush_every, ApplierCallbacks());
   scanner_ = std::make_unique<ScanThreads>(store_, log_, clock_, disk_full_,
                                            std::bind_front(&Runtime::Deliver, this), shards());
+  for (const auto& shard : machines_) options_.node.recent_changes.push_back(shard.changes());
   auto divided = node::Divide(std::move(options_.node), shards());
   // Create all nodes before starting any thread, because shards post to each other.
   for (uint32_t i = 0; i < shards(); ++i) {

@@ -4,15 +4,12 @@
 // Threading: Open() and Shut() on the applier thread. All else on any thread, without a lock.
 #pragma once
 
-#include <array>
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
-#include <forward_list>
-#include <memory>
 #include <optional>
 
 #include "common/types.h"
+#include "server/storage/partition_slots.h"
 #include "server/storage/store.h"
 
 namespace kvd::storage {
@@ -27,21 +24,20 @@ class ReadGate {
 
   // Allows reads of `partition`, from the data of `generation`.
   void Open(PartitionId partition, Generation generation) {
-    Slot* slot = Find(partition);
-    if (slot == nullptr) slot = &Add(partition);
-    slot->opening = kShut;
-    slot->generation = generation;
-    slot->opening = ++openings_;
+    Slot& slot = slots_.FindOrAdd(partition);
+    slot.opening = kShut;
+    slot.generation = generation;
+    slot.opening = ++openings_;
   }
 
   // Call before the partition's data is replaced or deleted. Invalidates its passes.
   void Shut(PartitionId partition) {
-    if (Slot* slot = Find(partition)) slot->opening = kShut;
+    if (Slot* slot = slots_.Find(partition)) slot->opening = kShut;
   }
 
   // nullopt if the partition is shut.
   [[nodiscard]] std::optional<Pass> Enter(PartitionId partition) const {
-    const Slot* slot = Find(partition);
+    const Slot* slot = slots_.Find(partition);
     if (slot == nullptr) return std::nullopt;
     // The opening is read first, so a pass that gets the generation of a later one is invalid.
     const uint64_t opening = slot->opening;
@@ -50,40 +46,19 @@ class ReadGate {
   }
 
   [[nodiscard]] bool IsValid(PartitionId partition, const Pass& pass) const {
-    const Slot* slot = Find(partition);
+    const Slot* slot = slots_.Find(partition);
     return slot != nullptr && slot->opening == pass.opening;
   }
 
  private:
   static constexpr uint64_t kShut = 0;
-  static constexpr size_t kBuckets = 2048;
 
-  // An entry of a chained hash table. It is never removed or moved, so readers need no lock.
   struct Slot {
-    PartitionId partition;
-    Slot* next = nullptr;
     std::atomic<uint64_t> opening = kShut;
     std::atomic<Generation> generation = 0;
   };
-  using Buckets = std::array<std::atomic<Slot*>, kBuckets>;
 
-  [[nodiscard]] Slot* Find(PartitionId partition) const {
-    Slot* slot = (*buckets_)[partition.value % kBuckets];
-    while (slot != nullptr && slot->partition != partition) slot = slot->next;
-    return slot;
-  }
-
-  Slot& Add(PartitionId partition) {
-    std::atomic<Slot*>& bucket = (*buckets_)[partition.value % kBuckets];
-    Slot& slot = slots_.emplace_front();
-    slot.partition = partition;
-    slot.next = bucket;
-    bucket = &slot;
-    return slot;
-  }
-
-  std::unique_ptr<Buckets> buckets_ = std::make_unique<Buckets>();
-  std::forward_list<Slot> slots_;
+  PartitionSlots<Slot> slots_;
   uint64_t openings_ = 0;
 };
 

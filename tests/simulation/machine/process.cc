@@ -122,6 +122,7 @@ node::Node::Options Process::NodeOptions() {
                               .outvoted = recovery_.outvoted};
   if (swarm.pauses_heartbeats) options.peers.few_members = 0;
   options.recent_event_bytes = swarm.recent_event_bytes;
+  for (const auto& shard : machines_) options.recent_changes.push_back(shard.changes());
   options.stall_pause = swarm.stall_pause;
   options.system.reconciles = !swarm.steps.strikes();  // The oracle says who is where.
   options.system.removal.remove_after = swarm.remove_after;

@@ -30,9 +30,14 @@ class MixedShardsTest : public ::testing::Test {
     placement_ = plan.topology().key_placement();
     for (const NodeId id : plan.nodes()) {
       storage::MemoryStore& store = stores_[id];
-      for (Node::Options& options : Divide(plan.OptionsOf(id), shards.at(id.value - 1))) {
+      Node::Options of_node = plan.OptionsOf(id);
+      while (nodes_[id].size() < shards.at(id.value - 1)) {
         Machine& shard = nodes_[id].emplace_back();
         shard.state = std::make_unique<partition::StateMachines>(store);
+        of_node.recent_changes.push_back(shard.state->changes());
+      }
+      for (Node::Options& options : Divide(std::move(of_node), shards.at(id.value - 1))) {
+        Machine& shard = nodes_[id][options.shard.index];
         shard.worker = std::make_unique<driver::DiskWorker>(*shard.state, *shard.log);
         shard.scan_snapshots = std::make_unique<partition::ScanSnapshots>(store, *shard.log);
         shard.node = std::make_unique<Node>(std::move(options), now_);

@@ -165,6 +165,7 @@ void World::Start(NodeId node) {
   options.recovered = std::move(recovery.replicas);
   options.tombstones = std::move(recovery.tombstones);
   options.outvoted = std::move(recovery.outvoted);
+  options.recent_changes = {machine.state->changes()};
   options.was_damaged = machine.was_damaged;
   if (machine.kept_incarnations) {
     options.incarnations =
