@@ -13,7 +13,7 @@ namespace {
 // is down or slow, owners get them outside of rounds.
 bool IsShortPage(const ScanThread::Job& job) {
   const auto* scan = std::get_if<node::ScanJob>(&job);
-  if (scan == nullptr || scan->query.snapshot) return false;
+  if (scan == nullptr || !scan->query.lists_keys()) return false;
   constexpr uint64_t kAlwaysFew = 16;
   const uint64_t few = partition::kLookupsPerSeek * scan->sources.size();
   return scan->round != 0 || scan->query.limit <= std::max(few, kAlwaysFew);

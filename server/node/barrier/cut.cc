@@ -74,7 +74,7 @@ class CutPurpose final : public ReadBarrier::Purpose {
       const LoggedMark& mark = marks_[partition.value];
       answer.tokens.push_back(CutToken(
           partition,
-          {.index = mark.index, .cut = cut_, .committed = std::move(committed[partition])}));
+          {.id = cut_, .index = mark.index, .committed = std::move(committed[partition])}));
       answer.states.push_back({mark.index, mark.reply.fingerprint});
     }
     shard_.router.Finish(ticket_, std::move(answer));

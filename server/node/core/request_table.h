@@ -117,12 +117,10 @@ struct Request {
                            : std::holds_alternative<partition::Prepare>(errand->step);
   }
 
-  // The snapshot that a part of a scan reads, if that belongs to a cut; otherwise nullptr.
-  [[nodiscard]] const ScanSnapshot* cut() const {
+  // The cut that a part of a scan reads; nullptr for all other requests.
+  [[nodiscard]] const BackupCut* cut() const {
     const auto* part = std::get_if<ScanPart>(&operation);
-    const bool is_of_cut =
-        part != nullptr && part->query.snapshot && part->query.snapshot->cut != 0;
-    return is_of_cut ? &*part->query.snapshot : nullptr;
+    return part != nullptr ? std::get_if<BackupCut>(&part->query.view) : nullptr;
   }
 
   [[nodiscard]] bool is_stale_read() const {

@@ -65,7 +65,7 @@ std::optional<Refusal> UseSnapshot(Scan& scan, std::string_view bytes) {
                                               "scan less, or take a snapshot of more",
                                               Quoted(scan.query.range.start)));
   }
-  scan.query.of_snapshot = token->id;
+  scan.query.view = RangeSnapshot{token->id};
   scan.cluster = token->cluster;
   return std::nullopt;
 }
@@ -78,24 +78,24 @@ uint64_t FingerprintOf(const Scan& scan) {
 }
 
 uint8_t TokenFormatOf(const ScanQuery& query) {
-  if (query.snapshot) return kSnapshotTokenFormat;
+  if (!query.lists_keys()) return kSnapshotTokenFormat;
   return query.direction == Direction::kForward ? kTokenFormat : kReverseTokenFormat;
 }
 
 // Moves the origin of `scan` to the token's position. Returns false if the token is invalid.
 bool ResumeAt(Scan& scan, std::string_view token) {
-  const size_t header = kTokenHeaderBytes + (scan.query.snapshot ? sizeof(Index) : 0);
+  const size_t header = kTokenHeaderBytes + (scan.query.lists_keys() ? 0 : sizeof(Index));
   if (token.size() <= header) return false;
   const std::string_view bound = token.substr(header);
   if (bound.size() > kMaxBoundBytes || !scan.query.range.Contains(bound)) return false;
-  if (scan.query.snapshot && scan.query.snapshot->cut == 0) {
-    scan.query.snapshot->index = ByteReader(token.substr(kTokenHeaderBytes)).U64();
+  if (!scan.query.lists_keys()) {
+    PinIndex(scan.query.view, ByteReader(token.substr(kTokenHeaderBytes)).U64().value_or(0));
   }
   scan.query.range.origin(scan.query.direction) = bound;
   return token == ScanToken(scan, bound);
 }
 
-std::string EncodePartsToken(const Scan& scan, Index index, const partition::PartsQuery& rest) {
+std::string EncodePartsToken(const Scan& scan, Index index, const PartsQuery& rest) {
   ByteWriter token;
   token.Integers(kPartsTokenFormat, index, rest.since, rest.from);
   return token.U64(scan.fingerprint ^ Hash64(token.bytes())).Take();
@@ -103,12 +103,11 @@ std::string EncodePartsToken(const Scan& scan, Index index, const partition::Par
 
 // Like ResumeAt(), for a scan of parts.
 bool ResumePartsAt(Scan& scan, std::string_view token) {
-  ScanSnapshot& snapshot = *scan.query.snapshot;
   ByteReader in(token.substr(sizeof(kPartsTokenFormat)));
-  const Index index = in.U64().value_or(0);
-  if (!snapshot.index) snapshot.index = index;
-  snapshot.parts = {.since = in.U64().value_or(0), .from = in.U64().value_or(0)};
-  return token == EncodePartsToken(scan, *snapshot.index, *snapshot.parts);
+  PinIndex(scan.query.view, in.U64().value_or(0));
+  const PartsQuery rest{.since = in.U64().value_or(0), .from = in.U64().value_or(0)};
+  scan.query.subject = rest;
+  return token == EncodePartsToken(scan, *IndexOf(scan.query.view), rest);
 }
 
 // The partition that the token of a cut claims to be of. Returns nullopt if the token is empty, or
@@ -124,21 +123,22 @@ Refusal WrongCutToken(PartitionId partition) {
                                        partition.value));
 }
 
-// Makes `snapshot` the one that `token` names. Returns false if the token is invalid.
-bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& snapshot) {
+// Makes `cut` the one that `token` names. Returns false if the token is invalid.
+bool ReadCutToken(std::string_view token, PartitionId partition, BackupCut& cut) {
   if (token.size() > kMaxCutTokenBytes) return false;
   ByteReader in(token);
   (void)in.Raw(sizeof(kCutTokenFormat) + sizeof(partition.value));
-  snapshot.cut = in.U64().value_or(0);
-  snapshot.index = in.U64().value_or(0);
-  while (const auto vote = in.U64()) snapshot.committed.push_back(*vote);
-  return snapshot.cut != 0 && token == CutToken(partition, snapshot);
+  cut.id = in.U64().value_or(0);
+  cut.index = in.U64().value_or(0);
+  while (const auto vote = in.U64()) cut.committed.push_back(*vote);
+  return cut.id != 0 && token == CutToken(partition, cut);
 }
 
 // A client that may not take a cut gives the token of a snapshot of ranges in its place.
 std::optional<Refusal> UseCut(Scan& scan, std::string_view token) {
   if (!PartitionOfCutToken(token)) return UseSnapshot(scan, token);
-  if (ReadCutToken(token, *scan.partition, *scan.query.snapshot)) return std::nullopt;
+  if (ReadCutToken(token, *scan.partition, scan.query.view.emplace<BackupCut>()))
+    return std::nullopt;
   return WrongCutToken(*scan.partition);
 }
 
@@ -180,13 +180,16 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
                       .limit = request.limit != 0 ? request.limit : kDefaultScanLimit,
                       .max_bytes = request.max_bytes != 0 ? request.max_bytes : kDefaultScanBytes,
                       .want = request.want,
-                      .direction = request.direction,
-                      .snapshot = request.snapshot},
+                      .direction = request.direction},
             .stale = request.stale,
             .partition = request.partition,
             .accepts_parts = request.accepts_parts,
             .wants_stamp = request.wants_stamp,
             .wants_only_keys = request.wants_stamp && request.want == ScanWant::kKeys};
+  if (request.backup) {
+    scan.query.view = HeldSnapshot();
+    scan.query.subject = *request.backup;
+  }
   if (scan.wants_only_keys) scan.query.want = ScanWant::kHeads;
   if (auto refusal = UseSnapshot(scan, request.snapshot_token)) return *std::move(refusal);
   if (request.want == ScanWant::kCount) {
@@ -207,17 +210,17 @@ std::variant<Scan, Refusal> MakePartsScan(const ReadPartsRequest& request) {
                                          kMaxBoundBytes - 1));
   }
   if (auto refusal = RefuseIfMessage(request.key)) return *std::move(refusal);
-  ScanSnapshot snapshot{.parts = partition::PartsQuery{.since = request.since}};
-  if (request.index != 0) snapshot.index = request.index;
   auto made = MakeScan({.start = request.key,
                         .end = request.key + '\0',
                         .max_bytes = request.max_bytes,
                         .partition = PartitionOfCutToken(request.cut),
-                        .snapshot = snapshot,
+                        .backup = BackupQuery(),
                         .cut = request.cut,
                         .accepts_parts = true});
   auto* scan = std::get_if<Scan>(&made);
   if (scan == nullptr) return made;
+  scan->query.subject = PartsQuery{.since = request.since};
+  if (request.index != 0) PinIndex(scan->query.view, request.index);
   scan->fingerprint += request.since;
   if (request.after.empty() || ResumePartsAt(*scan, request.after)) return made;
   return BadRequest("after",
@@ -228,13 +231,13 @@ std::variant<Scan, Refusal> MakePartsScan(const ReadPartsRequest& request) {
 // If the first page has all parts, so must the others, even where the log reaches further back.
 std::string PartsToken(const Scan& scan, const ScanPage& page) {
   if (!page.parts || !page.parts->next) return "";
-  const Version since = page.parts->is_difference ? scan.query.snapshot->parts->since : 0;
+  const Version since = page.parts->is_difference ? scan.query.parts()->since : 0;
   return EncodePartsToken(scan, page.index, {.since = since, .from = *page.parts->next});
 }
 
 std::string ScanToken(const Scan& scan, std::string_view bound) {
   ByteWriter place;
-  if (scan.query.snapshot) place.U64(*scan.query.snapshot->index);
+  if (!scan.query.lists_keys()) place.U64(*IndexOf(scan.query.view));
   place.Raw(bound);
   ByteWriter token;
   token.U8(TokenFormatOf(scan.query));
@@ -245,21 +248,21 @@ std::string KeyOfScanToken(std::string_view token) {
   return std::string(token.substr(token.empty() ? 0 : kTokenHeaderBytes));
 }
 
-std::string CutToken(PartitionId partition, const ScanSnapshot& cut) {
+std::string CutToken(PartitionId partition, const BackupCut& cut) {
   ByteWriter token;
-  token.Integers(kCutTokenFormat, partition.value, cut.cut, cut.index.value_or(0));
+  token.Integers(kCutTokenFormat, partition.value, cut.id, cut.index);
   for (const Index vote : cut.committed) token.U64(vote);
   return token.U32(Checksum32(token.bytes())).Take();
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  if (scan.query.of_snapshot != 0 && scan.query.snapshot &&
+  if (std::holds_alternative<RangeSnapshot>(scan.query.view) && !scan.query.lists_keys() &&
       !cluster.Permits(Feature::kPrefixBackups)) {
     return UntilUpgraded("backups from a snapshot", Feature::kPrefixBackups);
   }
   if (scan.cluster != 0 && scan.cluster != ClusterHash(cluster.cluster_id))
     return WrongSnapshotToken("snapshot");
-  if (IsOfParts(scan.query)) {
+  if (scan.query.parts() != nullptr) {
     const PartitionId of_key = cluster.key_placement().PartitionOf(scan.query.range.start);
     if (scan.partition.value_or(of_key) != of_key) return WrongCutToken(of_key);
   }
@@ -274,23 +277,20 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool has_partitions = !part.partitions.empty() && Ascend(part.partitions) &&
                               part.partitions.back().value < cluster.partitions();
   const bool is_bounded = query.limit <= kMaxScanLimit && query.max_bytes <= kMaxScanBytes;
-  const bool needs_one = query.want == ScanWant::kCount || query.snapshot;
+  const bool needs_one = query.want == ScanWant::kCount || !query.lists_keys();
   const bool can_be_cut = !needs_one || part.partitions.size() == 1;
   const bool can_be_read =
-      !query.range.empty() &&
-      (!query.snapshot || (query.direction == Direction::kForward &&
-                           (query.of_snapshot == 0 || query.snapshot->cut == 0)));
+      !query.range.empty() && (query.lists_keys() || query.direction == Direction::kForward);
   if (has_partitions && is_bounded && can_be_cut && can_be_read) return std::nullopt;
   return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }
 
 bool IsPageOf(const ScanPart& part, const ScanPage& page) {
-  const auto& snapshot = part.query.snapshot;
-  if (snapshot && snapshot->index && !page.partitions.empty() && page.index != *snapshot->index) {
-    return false;
-  }
-  if (page.parts.has_value() != (IsOfParts(part.query) && !page.partitions.empty())) return false;
-  if (page.parts && page.parts->next && *page.parts->next <= snapshot->parts->from) return false;
+  const std::optional<Index> index = IndexOf(part.query.view);
+  if (index && !page.partitions.empty() && page.index != *index) return false;
+  const PartsQuery* parts = part.query.parts();
+  if (page.parts.has_value() != (parts != nullptr && !page.partitions.empty())) return false;
+  if (page.parts && page.parts->next && *page.parts->next <= parts->from) return false;
   const KeyRange& range = part.query.range;
   const auto is_in_range = [&](const ScanEntry& entry) { return range.Contains(entry.key); };
   const bool moves_on = page.next.empty() || (page.next > range.start && range.Contains(page.next));

@@ -18,10 +18,14 @@
 
 namespace kvd::node {
 
+using partition::BackupCut;
+using partition::BackupQuery;
+using partition::HeldSnapshot;
+using partition::PartsQuery;
+using partition::RangeSnapshot;
 using partition::ScanEntry;
 using partition::ScanPage;
 using partition::ScanQuery;
-using partition::ScanSnapshot;
 using partition::ScanWant;
 
 inline constexpr uint32_t kMaxScanLimit = 10'000;
@@ -42,12 +46,12 @@ struct ScanRequest {
   uint32_t limit = 0;
   uint32_t max_bytes = 0;
   ScanWant want = ScanWant::kValues;
-  Direction direction = Direction::kForward;  // Forward with `snapshot`.
+  Direction direction = Direction::kForward;  // Forward with `backup`.
   bool stale = false;
   std::optional<PartitionId> partition = {};
   // Requires `partition`. When the scan is resumed, the token `after` holds the snapshot's index.
-  std::optional<ScanSnapshot> snapshot = {};
-  std::string cut = {};  // Requires `snapshot`: a CutToken() of `partition`.
+  std::optional<BackupQuery> backup = {};
+  std::string cut = {};  // Requires `backup`: a CutToken() of `partition`.
   bool accepts_parts = false;
   std::string snapshot_token = {};  // Of a snapshot of ranges.
   bool wants_stamp = false;
@@ -92,11 +96,6 @@ struct ScanPart {
   friend bool operator==(const ScanPart&, const ScanPart&) = default;
 };
 
-// Whether `query` is for the parts of the key at which its range starts.
-[[nodiscard]] inline bool IsOfParts(const ScanQuery& query) {
-  return query.snapshot && query.snapshot->parts;
-}
-
 // Returns BAD_REQUEST if the range is upside down, or a bound is longer than any key.
 [[nodiscard]] std::variant<KeyRange, Refusal> MakeRange(const std::string& prefix,
                                                         const std::string& start,
@@ -108,7 +107,7 @@ struct ScanPart {
 
 // Returns the `after` token that resumes the scan at `bound`. A checksum distinguishes it from the
 // tokens of other scans. The token is not secret: permissions are checked for every page. REQUIRES:
-// the snapshot of `scan`, if any, has an index.
+// the scan lists keys, or its view names an index.
 [[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view bound);
 
 // The `after` token that resumes a scan of parts behind `page`; empty if that is the last one.
@@ -118,7 +117,7 @@ struct ScanPart {
 [[nodiscard]] std::string KeyOfScanToken(std::string_view token);
 
 // Returns the token by which a client reads the partition's part of a cut.
-[[nodiscard]] std::string CutToken(PartitionId partition, const ScanSnapshot& cut);
+[[nodiscard]] std::string CutToken(PartitionId partition, const BackupCut& cut);
 
 // Returns why `cluster` cannot serve the scan, or nullopt if it can.
 [[nodiscard]] std::optional<Refusal> RefuseScan(const Scan& scan,

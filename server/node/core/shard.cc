@@ -81,7 +81,7 @@ uint64_t Shard::NumberAbove(uint64_t number) const {
 uint32_t ShardOfScan(const Scan& scan, uint64_t sequence, uint32_t count, uint32_t partitions) {
   // Scans that arrive together should meet in one shard, where they share a round.
   constexpr uint64_t kScansPerTurn = 8;
-  if (scan.query.snapshot || EntriesOf(scan) > kMaxGatheredEntries / count) return kFirstShard;
+  if (!scan.query.lists_keys() || EntriesOf(scan) > kMaxGatheredEntries / count) return kFirstShard;
   return ShardOfNumber(sequence / kScansPerTurn, std::clamp(partitions, 1U, count));
 }
 

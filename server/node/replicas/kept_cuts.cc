@@ -52,8 +52,8 @@ void KeptCuts::Forget(PartitionId partition) {
 }
 
 std::shared_ptr<const storage::PartitionSnapshot> KeptCuts::Find(PartitionId partition,
-                                                                 const ScanSnapshot& name) const {
-  const auto kept = kept_.find(name.cut);
+                                                                 const BackupCut& name) const {
+  const auto kept = kept_.find(name.id);
   if (kept == kept_.end()) return nullptr;
   const auto state = kept->second.states.find(partition);
   if (state == kept->second.states.end()) return nullptr;

@@ -49,8 +49,8 @@ class KeptCuts {
   void Forget(PartitionId partition);
 
   // nullptr if this shard does not have it.
-  [[nodiscard]] std::shared_ptr<const storage::PartitionSnapshot> Find(
-      PartitionId partition, const ScanSnapshot& name) const;
+  [[nodiscard]] std::shared_ptr<const storage::PartitionSnapshot> Find(PartitionId partition,
+                                                                       const BackupCut& name) const;
 
   // A client has asked this node for a page of the cut or snapshot.
   void OnRead(uint64_t cut);

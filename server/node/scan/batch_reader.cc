@@ -22,7 +22,7 @@ bool BatchReader::IsWellFormed(const ScanBatch& batch) const {
   const std::vector<Commit>& commits = batch.commits;
   const auto is_plain = [&](const ScanBatch::Page& page) {
     const ScanPart part{.query = page.query, .partitions = {commits.back().partition}};
-    return !page.query.snapshot && !RefuseScan(part, *context_.topology) &&
+    return page.query.is_of_latest() && !RefuseScan(part, *context_.topology) &&
            page.query.want != ScanWant::kCount;
   };
   return !commits.empty() && std::ranges::all_of(batch.pages, is_plain) &&

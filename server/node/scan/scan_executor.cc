@@ -47,11 +47,12 @@ void ScanExecutor::Execute(Ticket ticket, Request& request) {
   request.owner = context_.self;
   router_.table().Move(ticket, Stage::kReading, context_.now);
   const auto& asked = std::get<ScanPart>(request.operation);
-  if (asked.query.of_snapshot == 0) return roll_calls_.Add(ticket);
+  const auto* snapshot = std::get_if<RangeSnapshot>(&asked.query.view);
+  if (snapshot == nullptr) return roll_calls_.Add(ticket);
   // The states of a snapshot never change, so they need no confirmation and no lock.
   Part part{.ticket = ticket};
   for (const PartitionId partition : asked.partitions) {
-    if (cuts_.FindOfSnapshot(asked.query.of_snapshot, partition)) {
+    if (cuts_.FindOfSnapshot(snapshot->id, partition)) {
       part.sources.push_back({.partition = partition, .applied = 0});
     } else if (part.sources.empty()) {
       return router_.Finish(ticket, SnapshotLost(partition, context_.card.name));
@@ -81,8 +82,8 @@ void ScanExecutor::Wait(Part part) {
 std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
                                                           PartitionId partition, raft::ReadId id,
                                                           bool is_confirmed) {
-  const auto& snapshot = asked.query.snapshot;
-  if (snapshot && snapshot->cut != 0) return Source{.partition = partition, .applied = 0};
+  if (std::holds_alternative<BackupCut>(asked.query.view))
+    return Source{.partition = partition, .applied = 0};
   const LocalReplica* replica = replicas_->Get(partition);
   if (replica == nullptr) return std::nullopt;
   if (!replica->Owns()) {
@@ -181,12 +182,12 @@ ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
   const ScanPart& asked = std::get<ScanPart>(request.operation);
   ScanJob job{part.ticket, asked.query, {}, request.deadline};
   job.sources.reserve(part.sources.size());
-  const bool heeds_locks = !asked.stale && !(asked.query.snapshot && asked.query.snapshot->index);
+  const bool heeds_locks = !asked.stale && !IndexOf(asked.query.view);
   for (const Source& source : part.sources) {
     const PartitionId partition = source.partition;
-    if (asked.query.of_snapshot != 0) {
+    if (const auto* snapshot = std::get_if<RangeSnapshot>(&asked.query.view)) {
       // One that is dropped meanwhile is left out, and is refused when it is asked for again.
-      if (auto state = cuts_.FindOfSnapshot(asked.query.of_snapshot, partition))
+      if (auto state = cuts_.FindOfSnapshot(snapshot->id, partition))
         job.sources.push_back({.partition = partition, .cut = std::move(state)});
       continue;
     }

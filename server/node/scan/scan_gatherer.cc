@@ -17,7 +17,7 @@ constexpr size_t kMaxPartsInFlight = 128;  // Limit on unanswered ScanParts per 
 
 // Parts are with their key.
 std::optional<PartitionId> OnlyPartitionOf(const ScanQuery& query, const KeyPlacement& placement) {
-  if (IsOfParts(query)) return placement.PartitionOf(query.range.start);
+  if (query.parts() != nullptr) return placement.PartitionOf(query.range.start);
   return node::OnlyPartitionOf(query.range, placement);
 }
 
@@ -33,11 +33,11 @@ void AddStamp(const Scan& scan, const topology::Topology& cluster, ScanPage& pag
 
 void PrepareForClient(Scan scan, const topology::Topology& cluster, ScanPage& page) {
   if (scan.wants_stamp) AddStamp(scan, cluster, page);
-  page.is_of_snapshot = scan.query.of_snapshot != 0;
+  page.is_of_snapshot = std::holds_alternative<RangeSnapshot>(scan.query.view);
   page.direction = scan.query.direction;
-  if (scan.query.snapshot) scan.query.snapshot->index = page.index;
+  if (!scan.query.lists_keys()) PinIndex(scan.query.view, page.index);
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
-  if (IsOfParts(scan.query)) page.next = PartsToken(scan, page);
+  if (scan.query.parts() != nullptr) page.next = PartsToken(scan, page);
   if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
 }
 
@@ -96,18 +96,19 @@ void ScanGatherer::StartWaiting() {
 
 void ScanGatherer::Start(ScanOrder order) {
   const ScanQuery& query = order.scan.query;
-  if (query.snapshot && query.snapshot->cut != 0) cuts_.OnRead(query.snapshot->cut);
-  if (query.of_snapshot != 0) cuts_.OnRead(query.of_snapshot);
+  const auto* snapshot = std::get_if<RangeSnapshot>(&query.view);
+  if (const auto* cut = std::get_if<BackupCut>(&query.view)) cuts_.OnRead(cut->id);
+  if (snapshot != nullptr) cuts_.OnRead(snapshot->id);
   const auto only = OnlyPartitionOf(query, context_.topology->key_placement());
   if (!order.scan.partition) order.scan.partition = only;
   // The snapshot of a tag has no other partition.
-  const bool is_elsewhere = query.of_snapshot != 0 && only && only != order.scan.partition;
-  if (is_elsewhere && query.snapshot) {
+  const bool is_elsewhere = snapshot != nullptr && only && only != order.scan.partition;
+  if (is_elsewhere && !query.lists_keys()) {
     // This partition never has a key of the range, but a backup needs its log index.
-    order.scan.query.of_snapshot = 0;
+    order.scan.query.view = HeldSnapshot{snapshot->index};
   } else if (query.range.empty() || is_elsewhere) {
     ScanPage page;
-    if (!query.snapshot) PrepareForClient(order.scan, *context_.topology, page);
+    if (query.lists_keys()) PrepareForClient(order.scan, *context_.topology, page);
     return router_.Finish(order.ticket, std::move(page));
   }
   Gathering& gathering = Begin(std::move(order));

@@ -7,7 +7,7 @@
 namespace kvd::node {
 
 bool ScanRounds::MayServe(const Scan& scan) const {
-  return !scan.partition && !scan.stale && scan.query.of_snapshot == 0 &&
+  return !scan.partition && !scan.stale && scan.query.is_of_latest() &&
          context_.now >= paused_until_ && stalls_.ReportedCause(context_.now).empty();
 }
 

@@ -15,7 +15,7 @@ namespace {
 // The item that a committed intent of a cut writes to the key, if any.
 StatusOr<std::optional<KeyWrite>> CommittedItem(const storage::PartitionSnapshot& cut,
                                                 const ScanQuery& query) {
-  const std::vector<Index>& committed = query.snapshot->committed;
+  const std::span<const Index> committed = CommittedVotesOf(query.view);
   if (committed.empty()) return std::nullopt;
   KVD_ASSIGN_OR_RETURN(const Transactions open,
                        Transactions::Load(*cut.OpenRange({}), cut.applied()));
@@ -43,7 +43,7 @@ Status FillPartsPage(const PartsView& view, std::span<const PartNumber> changed,
     }
     return !page.next;
   };
-  const PartNumber from = query.snapshot->parts->from;
+  const PartNumber from = query.parts()->from;
   if (!page.is_difference) return view.Visit(from, add);
   for (auto number = std::ranges::lower_bound(changed, from); number != changed.end(); ++number) {
     KVD_ASSIGN_OR_RETURN(auto value, view.Stored(*number));
@@ -72,7 +72,7 @@ StatusOr<ScanRead> PartsReader::Read(const storage::PartitionSnapshot& snapshot,
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(snapshot, source, query, ScanPace()));
   PartsPage& page = read.page.parts.emplace();
   if (read.page.entries.empty()) return read;
-  const auto [since, from] = *query.snapshot->parts;
+  const auto [since, from] = *query.parts();
   const VersionSpan span{source.partition, query.range.start, since,
                          read.page.entries.front().version};
   const bool has_parts = read.page.entries.front().has_parts;

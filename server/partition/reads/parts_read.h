@@ -19,7 +19,7 @@ namespace kvd::partition {
 // Serves one snapshot. It keeps its last difference, so that further pages do not need the log.
 class PartsReader {
  public:
-  // REQUIRES: query.snapshot->parts is set, and the range holds only its `start`.
+  // REQUIRES: the query is for parts, and the range holds only its `start`.
   [[nodiscard]] StatusOr<ScanRead> Read(const storage::PartitionSnapshot& snapshot,
                                         const storage::Log& log, const ScanSource& source,
                                         const ScanQuery& query, const ScanPace& pace);

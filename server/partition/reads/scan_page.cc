@@ -15,6 +15,24 @@ uint64_t PayloadBytes(const ScanEntry& entry) {
 
 }  // namespace
 
+std::optional<Index> IndexOf(const ReadView& view) {
+  if (const auto* held = std::get_if<HeldSnapshot>(&view)) return held->index;
+  if (const auto* cut = std::get_if<BackupCut>(&view)) return cut->index;
+  if (const auto* snapshot = std::get_if<RangeSnapshot>(&view)) return snapshot->index;
+  return std::nullopt;
+}
+
+void PinIndex(ReadView& view, Index index) {
+  if (IndexOf(view)) return;
+  if (auto* held = std::get_if<HeldSnapshot>(&view)) held->index = index;
+  if (auto* snapshot = std::get_if<RangeSnapshot>(&view)) snapshot->index = index;
+}
+
+std::span<const Index> CommittedVotesOf(const ReadView& view) {
+  if (const auto* cut = std::get_if<BackupCut>(&view)) return cut->committed;
+  return {};
+}
+
 uint64_t ScanPage::bytes() const {
   constexpr uint64_t kPerEntry = 48;
   uint64_t sum = next.size() + sizeof(PartitionId) * partitions.size();

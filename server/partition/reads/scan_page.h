@@ -5,8 +5,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "common/clock.h"
@@ -18,7 +20,63 @@ namespace kvd::partition {
 
 enum class ScanWant : uint8_t { kKeys, kHeads, kValues, kCount };
 
-// Asks for the parts of the one key in the range.
+// A scan says which state it reads (ReadView), and what it wants to know of it (ScanSubject).
+
+// The present state of each partition.
+struct Latest {
+  friend bool operator==(const Latest&, const Latest&) = default;
+};
+
+// A snapshot of one partition, which its owner holds between the pages. See scan_snapshots.h.
+struct HeldSnapshot {
+  std::optional<Index> index = {};  // The snapshot's applied index; nullopt opens a new snapshot.
+
+  friend bool operator==(const HeldSnapshot&, const HeldSnapshot&) = default;
+};
+
+// One partition's part of a cut.
+struct BackupCut {
+  uint64_t id = 0;
+  Index index = 0;                    // The log index of the partition's Mark.
+  std::vector<Index> committed = {};  // The intents with these votes count as written.
+
+  friend bool operator==(const BackupCut&, const BackupCut&) = default;
+};
+
+// A snapshot of ranges, which has a state of each partition.
+struct RangeSnapshot {
+  uint64_t id = 0;
+  std::optional<Index> index =
+      {};  // The applied index, if an earlier page of one partition told it.
+
+  friend bool operator==(const RangeSnapshot&, const RangeSnapshot&) = default;
+};
+
+using ReadView = std::variant<Latest, HeldSnapshot, BackupCut, RangeSnapshot>;
+
+// The applied index that the state must have, if the view names one.
+[[nodiscard]] std::optional<Index> IndexOf(const ReadView& view);
+
+// Makes the view name `index`, unless it names one already or is Latest.
+void PinIndex(ReadView& view, Index index);
+
+// The votes of the intents that count as written. Only a cut has any.
+[[nodiscard]] std::span<const Index> CommittedVotesOf(const ReadView& view);
+
+// Asks for the keys of any partitions, from Latest or a RangeSnapshot.
+struct KeysQuery {
+  friend bool operator==(const KeysQuery&, const KeysQuery&) = default;
+};
+
+// Asks for the keys and values of one partition in forward order, from any view but Latest.
+struct BackupQuery {
+  // The client already has the values with versions up to this one, so it gets only their hashes.
+  Index known = 0;
+
+  friend bool operator==(const BackupQuery&, const BackupQuery&) = default;
+};
+
+// Asks for the parts of the one key in the range, from any view but Latest.
 struct PartsQuery {
   // Not 0: the reader has this version, and wants only what has changed since. Further pages repeat
   // it only if the first was a difference.
@@ -27,6 +85,8 @@ struct PartsQuery {
 
   friend bool operator==(const PartsQuery&, const PartsQuery&) = default;
 };
+
+using ScanSubject = std::variant<KeysQuery, BackupQuery, PartsQuery>;
 
 struct PartsPage {
   std::vector<Part> parts = {};  // Ascending. Only a difference has parts without a value.
@@ -38,31 +98,21 @@ struct PartsPage {
   friend bool operator==(const PartsPage&, const PartsPage&) = default;
 };
 
-// Makes all pages of a scan of one partition come from one snapshot, see scan_snapshots.h.
-struct ScanSnapshot {
-  std::optional<Index> index = {};  // The snapshot's applied index; nullopt opens a new snapshot.
-  // The client already has the values with versions up to this one, so it gets only their hashes.
-  Index known = 0;
-
-  // Not 0: the snapshot is the partition's part of this cut, and `index` is that of its Mark. The
-  // intents with the votes `committed` count as written.
-  uint64_t cut = 0;
-  std::vector<Index> committed = {};
-
-  std::optional<PartsQuery> parts = {};
-
-  friend bool operator==(const ScanSnapshot&, const ScanSnapshot&) = default;
-};
-
 struct ScanQuery {
   KeyRange range = {};
   uint32_t limit = 0;      // The most entries in a page; at least 1.
   uint32_t max_bytes = 0;  // Limit on keys plus values. The first entry may exceed it.
   ScanWant want = ScanWant::kValues;
   Direction direction = Direction::kForward;
-  std::optional<ScanSnapshot> snapshot = {};  // The snapshot to read; only with kValues, forward.
-  uint64_t of_snapshot = 0;    // Not 0: the id of a snapshot of ranges. Each source has its state.
+  ReadView view = Latest();
+  ScanSubject subject = KeysQuery();
   bool only_if_quick = false;  // A page that needs a long merge covers no partition. Local only.
+
+  [[nodiscard]] bool is_of_latest() const { return std::holds_alternative<Latest>(view); }
+
+  // Queries that do not list keys read one partition, and their pages name its applied index.
+  [[nodiscard]] bool lists_keys() const { return std::holds_alternative<KeysQuery>(subject); }
+  [[nodiscard]] const PartsQuery* parts() const { return std::get_if<PartsQuery>(&subject); }
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };

@@ -212,7 +212,7 @@ class PageReader {
     KVD_ASSIGN_OR_RETURN(const Transactions open,
                          Transactions::Load(*cut.OpenRange({}), cut.applied()));
     for (const auto& [vote, intent] : open.list().intents) {
-      if (std::ranges::count(query_.snapshot->committed, vote) == 0) continue;
+      if (std::ranges::count(CommittedVotesOf(query_.view), vote) == 0) continue;
       for (const KeyWrite& item : intent->items) {
         if (item.writes() && query_.range.Contains(item.key) && !IsMessageKey(item.key)) {
           KVD_RETURN_IF_ERROR(AddCommitted(item, cut));
@@ -223,7 +223,7 @@ class PageReader {
   }
 
   ScanRead Finish() && {
-    const bool is_locked = first_locked_ && (query_.snapshot || page_.Reaches(*first_locked_));
+    const bool is_locked = first_locked_ && (!query_.lists_keys() || page_.Reaches(*first_locked_));
     if (is_locked) return {.obstacle = ScanRead::Obstacle::kLocked};
     read_.page = std::move(page_).Build();
     if (!std::ranges::is_sorted(partitions_)) std::ranges::sort(partitions_);
@@ -247,7 +247,7 @@ class PageReader {
       bytes += record.key.size() + (query_.want == ScanWant::kValues ? record.value.size() : 0);
       Take(cursor.source, cursor.time, cursor.locks.get(), record);
       if (!page_.Reaches(record.key)) return false;
-      if (query_.snapshot) read_.stored.Add(record.key);
+      if (!query_.lists_keys()) read_.stored.Add(record.key);
       return true;
     };
     KVD_RETURN_IF_ERROR(cursor.reader->Visit(cursor.generation, query_.direction, visit));
@@ -302,8 +302,8 @@ class PageReader {
     const bool is_past = storage::HasExpired(end, time);
     if (is_past && (locks == nullptr || locks->LockOn(record.key) == nullptr)) return;
     if (is_past && source.heeds_locks) NoteLocked(record.key);
-    if (query_.snapshot) return TakeOfSnapshot(record);
-    if (end != 0 && !is_past && query_.of_snapshot == 0) {
+    if (!query_.lists_keys()) return TakeOfSnapshot(record);
+    if (end != 0 && !is_past && query_.is_of_latest()) {
       auto& earliest = read_.earliest_expiries.try_emplace(source.partition, end).first->second;
       earliest = std::min(earliest, end);
     }
@@ -325,7 +325,8 @@ class PageReader {
                     .value_bytes = record.head->bytes,
                     .expires_at = record.head->expires_at,
                     .has_parts = record.head->parts != 0};
-    if (entry.version > query_.snapshot->known) {
+    const auto* backup = std::get_if<BackupQuery>(&query_.subject);
+    if (backup == nullptr || entry.version > backup->known) {
       entry.value = record.value;
     } else {
       entry.value_hash = Hash64(record.value);
@@ -429,7 +430,8 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources, const ScanPace& pace) {
   if (!sources.empty() && sources.front().opens) return OpenStates(store, sources);
-  if (query.of_snapshot != 0) return ReadRest(PageReader(query, pace), store, query, sources, {});
+  if (std::holds_alternative<RangeSnapshot>(query.view))
+    return ReadRest(PageReader(query, pace), store, query, sources, {});
   KVD_ASSIGN_OR_RETURN(const IndexView view, IndexView::Open(store, query, sources));
   return ReadPage(store, view, query, sources, pace);
 }
@@ -437,7 +439,7 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
 StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, const ScanSource& source,
                             const ScanQuery& query, const ScanPace& pace) {
   PageReader reader(query, pace);
-  if (!query.snapshot->committed.empty() && !IsBroken(TransactionRule::kCutOmitsIntents)) {
+  if (!CommittedVotesOf(query.view).empty() && !IsBroken(TransactionRule::kCutOmitsIntents)) {
     KVD_RETURN_IF_ERROR(reader.AddCommitted(snapshot));
   }
   KVD_RETURN_IF_ERROR(reader.Read({source, snapshot.OpenRange(reader.Wanted())}));

@@ -104,7 +104,7 @@ struct IndexView {
                                           const ScanPace& pace);
 
 // Reads a page from a snapshot of the source. `earliest_expiries` stays empty, because the time of
-// a snapshot never advances. Locks are heeded in the whole range. REQUIRES: query.snapshot is set.
+// a snapshot never advances. Locks are heeded in the whole range. REQUIRES: !query.lists_keys().
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot,
                                           const ScanSource& source, const ScanQuery& query,
                                           const ScanPace& pace);

@@ -17,7 +17,7 @@ constexpr size_t kMaxPlaces = 1024;
 constexpr Duration kSharedFor = std::chrono::milliseconds(20);
 
 bool IsLookup(const ScanQuery& query) {
-  return query.snapshot->parts && query.limit == 1;
+  return query.parts() != nullptr && query.limit == 1;
 }
 
 }  // namespace
@@ -32,9 +32,9 @@ StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const S
     }
     return ReadPage(store_, shared_->view, query, sources, pace);
   }
-  if (!query.snapshot || sources.empty()) return ReadPage(store_, query, sources, pace);
+  if (query.lists_keys() || sources.empty()) return ReadPage(store_, query, sources, pace);
   const PartitionId partition = sources.front().partition;
-  const std::optional<Index> index = query.snapshot->index;
+  const std::optional<Index> index = IndexOf(query.view);
   const auto found = index ? held_.find({partition, *index}) : held_.end();
   if (found == held_.end()) return OpenAndRead(query, sources.front(), pace, now);
   return ReadFrom(found->second, {partition}, query, pace, now);
@@ -50,7 +50,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
   }
   const Index index = snapshot->applied().index;
   if (index < source.applied) return ScanRead();
-  if (query.snapshot->index.value_or(index) != index) {
+  if (IndexOf(query.view).value_or(index) != index) {
     return ScanRead{.obstacle = ScanRead::Obstacle::kSnapshotLost};
   }
   if (const auto shared = held_.find({source.partition, index}); shared != held_.end()) {
@@ -60,7 +60,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
 
   Held held{.snapshot = std::move(snapshot), .opened = now};
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source, query, pace, now));
-  const bool is_only_page = !query.snapshot->index && held.is_finished() && !IsLookup(query);
+  const bool is_only_page = !IndexOf(query.view) && held.is_finished() && !IsLookup(query);
   if (is_only_page || read.obstacle != ScanRead::Obstacle::kNone) return read;
   if (!FreeSlot()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
   held_.emplace(std::pair(source.partition, index), std::move(held));
@@ -70,7 +70,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
 StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, const ScanSource& source,
                                            const ScanQuery& query, const ScanPace& pace,
                                            Instant now) {
-  if (query.snapshot->parts) return ReadPartsFrom(held, source, query, pace, now);
+  if (query.parts() != nullptr) return ReadPartsFrom(held, source, query, pace, now);
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*held.snapshot, source, query, pace));
   if (read.obstacle != ScanRead::Obstacle::kNone) return read;
   const auto from = held.places.find(Hash64(query.range.start));
@@ -103,7 +103,7 @@ StatusOr<ScanRead> ScanSnapshots::ReadPartsFrom(Held& held, const ScanSource& so
   }
   const auto place = [&](PartNumber number) { return ~Hash64(query.range.start) + number; };
   const std::optional<PartNumber>& next = read.page.parts->next;
-  held.Move(place(query.snapshot->parts->from), next ? std::optional(place(*next)) : std::nullopt,
+  held.Move(place(query.parts()->from), next ? std::optional(place(*next)) : std::nullopt,
             std::nullopt, now);
   return read;
 }

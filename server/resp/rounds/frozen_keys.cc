@@ -27,8 +27,8 @@ node::Scan LookupOf(std::string_view key, std::optional<Index> index, PartNumber
       .query = {.range = {name, name + '\0'},
                 .limit = 1,
                 .max_bytes = static_cast<uint32_t>(std::min<uint64_t>(bytes, node::kMaxScanBytes)),
-                .snapshot = node::ScanSnapshot{.index = index,
-                                               .parts = partition::PartsQuery{.from = from}}},
+                .view = node::HeldSnapshot{index},
+                .subject = node::PartsQuery{.from = from}},
       .accepts_parts = true};
 }
 

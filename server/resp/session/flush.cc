@@ -104,7 +104,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
                   .end = std::string(2, '\0'),
                   .max_bytes = 1,
                   .partition = PartitionId{static_cast<uint32_t>(at)},
-                  .snapshot = node::ScanSnapshot{}}),
+                  .backup = node::BackupQuery{}}),
           [this, at](node::Result& page) { indexes_[at] = std::get<node::ScanPage>(page).index; },
           &Flush::NoteIndexes);
     }

@@ -48,6 +48,45 @@ Asked AskedScan(std::variant<node::Scan, Refusal> scan) {
   return std::visit([](auto& made) { return Asked(std::move(made)); }, scan);
 }
 
+// Returns false if the message names two views.
+bool ReadViewAndSubject(const peer_pb::ScanPart& in, node::ScanQuery& query) {
+  const peer_pb::ScanPart::Snapshot& snapshot = in.snapshot();
+  if (in.of_snapshot() != 0) {
+    if (snapshot.cut() != 0) return false;
+    query.view = node::RangeSnapshot{in.of_snapshot()};
+  } else if (snapshot.cut() != 0) {
+    const auto& votes = snapshot.committed();
+    query.view = node::BackupCut{snapshot.cut(), snapshot.index(), {votes.begin(), votes.end()}};
+  } else if (in.has_snapshot()) {
+    query.view = node::HeldSnapshot();
+  }
+  if (snapshot.has_index()) PinIndex(query.view, snapshot.index());
+  if (snapshot.has_parts()) {
+    query.subject = node::PartsQuery{snapshot.parts().since(), snapshot.parts().first()};
+  } else if (in.has_snapshot()) {
+    query.subject = node::BackupQuery{snapshot.known()};
+  }
+  return true;
+}
+
+void WriteViewAndSubject(const node::ScanQuery& query, peer_pb::ScanPart& out) {
+  if (const auto* ranges = std::get_if<node::RangeSnapshot>(&query.view))
+    out.set_of_snapshot(ranges->id);
+  if (query.lists_keys()) return;
+  peer_pb::ScanPart::Snapshot& snapshot = *out.mutable_snapshot();
+  if (const auto index = IndexOf(query.view)) snapshot.set_index(*index);
+  if (const auto* cut = std::get_if<node::BackupCut>(&query.view)) {
+    snapshot.set_cut(cut->id);
+    for (const Index vote : cut->committed) snapshot.add_committed(vote);
+  }
+  if (const auto* backup = std::get_if<node::BackupQuery>(&query.subject))
+    snapshot.set_known(backup->known);
+  if (const node::PartsQuery* parts = query.parts()) {
+    snapshot.mutable_parts()->set_since(parts->since);
+    snapshot.mutable_parts()->set_first(parts->from);
+  }
+}
+
 }  // namespace
 
 Asked FromProto(pb::ScanRequest& in) {
@@ -88,7 +127,7 @@ Asked FromProto(pb::ReadPartitionRequest& in) {
                                    .limit = node::kMaxScanLimit,
                                    .max_bytes = in.max_bytes(),
                                    .partition = PartitionId{in.partition()},
-                                   .snapshot = node::ScanSnapshot{.known = in.known()},
+                                   .backup = node::BackupQuery{.known = in.known()},
                                    .cut = std::move(*in.mutable_cut()),
                                    .accepts_parts = in.accepts_parts()}));
 }
@@ -124,20 +163,10 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                                 .limit = in.limit(),
                                 .max_bytes = in.max_bytes(),
                                 .want = *want,
-                                .direction = DirectionFromProto(in.reverse()),
-                                .of_snapshot = in.of_snapshot()},
+                                .direction = DirectionFromProto(in.reverse())},
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
-  if (!in.has_snapshot()) return part;
-  const auto& committed = in.snapshot().committed();
-  part.query.snapshot = {.known = in.snapshot().known(),
-                         .cut = in.snapshot().cut(),
-                         .committed = {committed.begin(), committed.end()}};
-  if (in.snapshot().has_index()) part.query.snapshot->index = in.snapshot().index();
-  if (in.snapshot().has_parts()) {
-    const auto& parts = in.snapshot().parts();
-    part.query.snapshot->parts = {.since = parts.since(), .from = parts.first()};
-  }
+  if (!ReadViewAndSubject(in, part.query)) return std::nullopt;
   return part;
 }
 
@@ -149,17 +178,8 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.set_want(WantToProto(in.query.want));
   out.set_reverse(in.query.direction == Direction::kReverse);
   out.set_stale(in.stale);
-  out.set_of_snapshot(in.query.of_snapshot);
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
-  const auto& snapshot = in.query.snapshot;
-  if (!snapshot) return;
-  out.mutable_snapshot()->set_known(snapshot->known);
-  out.mutable_snapshot()->set_cut(snapshot->cut);
-  for (const Index vote : snapshot->committed) out.mutable_snapshot()->add_committed(vote);
-  if (snapshot->index) out.mutable_snapshot()->set_index(*snapshot->index);
-  if (!snapshot->parts) return;
-  out.mutable_snapshot()->mutable_parts()->set_since(snapshot->parts->since);
-  out.mutable_snapshot()->mutable_parts()->set_first(snapshot->parts->from);
+  WriteViewAndSubject(in.query, out);
 }
 
 node::ScanPage ReadScan(peer_pb::ScanPage& in) {

@@ -241,7 +241,7 @@ void Editors::BackUpFromCut(const std::string& key, const Then& then) {
 void Editors::BackUp(const std::string& key, const std::string& cut, const Then& then) {
   const node::ScanRequest request{.prefix = key,
                                   .partition = PartitionOfKey(key),
-                                  .snapshot = node::ScanSnapshot{},
+                                  .backup = node::BackupQuery{},
                                   .cut = cut,
                                   .accepts_parts = true};
   calls_.Call(std::get<node::Scan>(node::MakeScan(request)), [=, this](const node::Result& result) {

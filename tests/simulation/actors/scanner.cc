@@ -36,7 +36,8 @@ ScanEntries EntriesAt(const Truth& truth, PartitionId partition, Index index,
       entry.has_parts = !state.parts.empty();
       if (query.want == ScanWant::kHeads) entry.value.clear();
       if (query.want == ScanWant::kKeys) entry = {key};
-      if (query.snapshot && state.version <= query.snapshot->known) {
+      const auto* backup = std::get_if<node::BackupQuery>(&query.subject);
+      if (backup != nullptr && state.version <= backup->known) {
         entry.value_hash = Hash64(std::exchange(entry.value, {}));
       }
       if (state.version != 0) entries.push_back(std::move(entry));
@@ -57,7 +58,7 @@ bool IsOrderedAndBounded(const node::ScanQuery& query, const ScanEntries& entrie
 std::string WhatIsWrongWithSnapshot(const Truth& truth, const node::Scan& scan,
                                     const std::vector<Index>& arrival, const node::ScanPage& page) {
   const PartitionId partition = *scan.partition;
-  const std::optional<Index> asked = scan.query.snapshot->index;
+  const std::optional<Index> asked = IndexOf(scan.query.view);
   if (asked ? page.index != *asked : page.index < arrival[partition.value]) {
     return fmt::format("is of the wrong index {}", page.index);
   }
@@ -70,7 +71,7 @@ std::string WhatIsWrongWithPage(const Surroundings& around, const node::Scan& sc
                                 const std::vector<Index>& arrival, const node::ScanPage& page) {
   if (page.direction != scan.query.direction) return "names the wrong direction";
   if (!IsOrderedAndBounded(scan.query, page.entries)) return "is out of order, or too large";
-  if (scan.query.snapshot) return WhatIsWrongWithSnapshot(around.truth, scan, arrival, page);
+  if (!scan.query.lists_keys()) return WhatIsWrongWithSnapshot(around.truth, scan, arrival, page);
   std::map<PartitionId, ScanEntries> shown;
   for (node::ScanEntry entry : page.entries) {
     entry.expires_in_ms = 0;
@@ -132,8 +133,8 @@ Scanner::WalkPtr Scanner::DrawWalk() {
   const auto below = [this](uint32_t bound) { return static_cast<uint32_t>(random_.Below(bound)); };
   if (around_.swarm.scans_snapshots) {
     const PartitionId partition{below(around_.swarm.partitions)};
-    const node::ScanSnapshot snapshot{.known = random_.Below(around_.truth.applied(partition) + 1)};
-    return std::make_shared<Walk>(Walk{{.limit = 1, .partition = partition, .snapshot = snapshot}});
+    const node::BackupQuery backup{.known = random_.Below(around_.truth.applied(partition) + 1)};
+    return std::make_shared<Walk>(Walk{{.limit = 1, .partition = partition, .backup = backup}});
   }
   node::ScanRequest request{.prefix = DrawBound(),
                             .start = DrawBound(),

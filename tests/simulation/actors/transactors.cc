@@ -304,7 +304,7 @@ void Transactors::ReadOn(const std::shared_ptr<Backup>& backup) {
   const node::ScanRequest request{.after = backup->after,
                                   .limit = static_cast<uint32_t>(random_.Between(1, 20)),
                                   .partition = PartitionId{backup->partition},
-                                  .snapshot = node::ScanSnapshot{},
+                                  .backup = node::BackupQuery{},
                                   .cut = backup->tokens[backup->partition],
                                   .accepts_parts = true};
   calls_.Call(

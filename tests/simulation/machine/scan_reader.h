@@ -21,10 +21,10 @@ namespace kvd::simulation {
                                                                const node::ScanJob& job) {
   const partition::ScanPace pace{.is_late = [&] { return around.world.random().Chance(100'000); },
                                  .min_steps = 1};
-  const auto& snapshot = job.query.snapshot;
-  if (around.sabotage == Sabotage::kReadPastSnapshot && snapshot && snapshot->index) {
+  const auto index = IndexOf(job.query.view);
+  if (around.sabotage == Sabotage::kReadPastSnapshot && index) {
     auto latest = partition::ReadPage(store, job.query, job.sources, pace);
-    if (latest.ok()) latest->page.index = *snapshot->index;
+    if (latest.ok()) latest->page.index = *index;
     return latest;
   }
   auto read = snapshots.Read(job.query, job.sources, pace, Instant(around.world.now()), job.round);

@@ -335,7 +335,7 @@ TEST_F(OutvotedTest, ABackupReadsItsCutFromAnotherReplicaAlsoAfterTheMarkHasEnde
   world_.Pass(1s);
   const ScanRequest request{
       .partition = partition_,
-      .snapshot = ScanSnapshot{},
+      .backup = BackupQuery{},
       .cut = std::get<CutTokens>(world_.ResultOf(cut)).tokens.at(partition_.value)};
   const auto expect_right_page = [&] {
     const CallId page = world_.Call(kN1, std::get<Scan>(MakeScan(request)));

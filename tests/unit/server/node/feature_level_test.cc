@@ -66,7 +66,7 @@ TEST_F(UpgradeTest, ARequestThatNeedsTheNewLevelIsRefusedUntilTheRise) {
     const CallId taken = world_.Call(kN1, RangeRead{.ranges = std::vector<RangeCheck>(1)});
     EXPECT_EQ(world_.InTime(taken), "snapshot");
     const ScanRequest request{.partition = PartitionId{0},
-                              .snapshot = ScanSnapshot{},
+                              .backup = BackupQuery{},
                               .cut = std::get<RangesRead>(world_.ResultOf(taken)).token};
     return world_.InTime(world_.Call(kN1, std::get<Scan>(MakeScan(request))));
   };

@@ -29,7 +29,7 @@ class ReadPartitionTest : public ::testing::Test {
   }
 
   [[nodiscard]] ScanRequest After(const std::string& token) const {
-    return {.after = token, .limit = 1, .partition = partition_, .snapshot = ScanSnapshot{}};
+    return {.after = token, .limit = 1, .partition = partition_, .backup = BackupQuery{}};
   }
 
   CallId Ask(NodeId node, const std::string& token = "") {

@@ -280,7 +280,7 @@ TEST_F(ScanTest, AnOwnersReadIndexesCountOnlyIfItsWitnessesFollowIt) {
 TEST_F(ScanTest, TheOwnersServeIfABatchIsLostMalformedOrAheadOfItsReplicas) {
   using Spoil = void (*)(ScanBatch&);
   for (const Spoil spoil : {+[](ScanBatch& batch) { batch.pages.clear(); },
-                            +[](ScanBatch& batch) { batch.pages[0].query.snapshot.emplace(); },
+                            +[](ScanBatch& batch) { batch.pages[0].query.view = HeldSnapshot(); },
                             +[](ScanBatch& batch) { batch.commits.push_back(batch.commits[0]); },
                             +[](ScanBatch& batch) { batch.commits[0].index += 1000; }}) {
     world_.Pass(1s);  // Rounds have resumed.

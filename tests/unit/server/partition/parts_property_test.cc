@@ -95,7 +95,10 @@ class PartsPropertyTest : public ::testing::TestWithParam<int> {
     } else {
       const Attempt attempt{kP3, owner_.entries.size(), 1};
       const Index vote = owner_.Do(Mutation(std::vector{write}), Prepare{attempt, {}}).index;
-      Compare(owner_.Read(key, {}, {.committed = {vote}}), after);
+      Compare(
+          owner_.Read(key, {},
+                      BackupCut{.index = owner_.machines->applied(kP5).index, .committed = {vote}}),
+          after);
       Follow();
       const bool commits = random_.Below(4) > 0;
       after.version = owner_.Do({}, Finish{attempt, commits ? vote : 0}).index;

@@ -90,16 +90,17 @@ struct PartsReplica {
     return store->Scan(kP5, table, "", 10'000).value().size();
   }
 
-  ScanRead Page(const KeyRange& range, const ScanSnapshot& of) {
+  ScanRead Page(const KeyRange& range, const ReadView& view, const ScanSubject& subject) {
     const ScanSource source{kP5};
-    const ScanQuery query{.range = range, .limit = 10, .max_bytes = 120, .snapshot = of};
+    const ScanQuery query{
+        .range = range, .limit = 10, .max_bytes = 120, .view = view, .subject = subject};
     return scans->Read(query, {&source, 1}, {}, {}).value();
   }
 
   // Brings `copy` up to date, in small pages.
-  KeyCopy Read(const std::string& key, KeyCopy copy = {}, ScanSnapshot of = {}) {
-    of.parts = {.since = copy.version};
-    ScanPage page = Page({key, key + '\0'}, of).page;
+  KeyCopy Read(const std::string& key, KeyCopy copy = {}, ReadView view = HeldSnapshot()) {
+    PartsQuery query{.since = copy.version};
+    ScanPage page = Page({key, key + '\0'}, view, query).page;
     if (page.entries.empty()) return {};
     const bool is_difference = page.parts->is_difference;
     copy = {page.entries[0].version, page.entries[0].value, is_difference ? copy.parts : PartMap(),
@@ -111,9 +112,9 @@ struct PartsReplica {
         if (value) copy.parts[number] = *value;
       }
       if (!page.parts->next) break;
-      of.index = page.index;
-      of.parts = {is_difference ? of.parts->since : 0, *page.parts->next};
-      page = Page({key, key + '\0'}, of).page;
+      PinIndex(view, page.index);
+      query = {is_difference ? query.since : 0, *page.parts->next};
+      page = Page({key, key + '\0'}, view, query).page;
     }
     EXPECT_EQ(page.parts->total_parts, copy.parts.size());
     return copy;

@@ -222,9 +222,10 @@ TEST_F(PartsTest, ADifferenceNeedsTheLogOnlyFromTheFirstChange) {
       Do(Mutation(std::vector{Change(1, {{2, Kind::kRemove}})}), Prepare{kTry, {}}).index;
   Do({}, Finish{kTry, vote});
   ASSERT_TRUE(log.TruncatePrefix(GroupOf(kP5), vote - 1).ok());
-  EXPECT_THAT(Page({"k", "l"}, {.parts = PartsQuery{1}}).page.parts->parts, ElementsAre(Part{2}));
+  EXPECT_THAT(Page({"k", "l"}, HeldSnapshot(), PartsQuery{1}).page.parts->parts,
+              ElementsAre(Part{2}));
   ASSERT_TRUE(log.TruncatePrefix(GroupOf(kP5), vote).ok());
-  EXPECT_EQ(Page({"k", "l"}, {.parts = PartsQuery{1, 2}}).obstacle,
+  EXPECT_EQ(Page({"k", "l"}, HeldSnapshot(), PartsQuery{1, 2}).obstacle,
             ScanRead::Obstacle::kSnapshotLost);
   EXPECT_FALSE(Read("k", copy).was_difference);
 }
@@ -236,13 +237,13 @@ TEST_F(PartsTest, AKeyIsReadWholeIfTheEntryOfItsChangeIsDamaged) {
 }
 
 TEST_F(PartsTest, ASnapshotThatListedAKeyKeepsItsPartsUntilTheEmptyLastPage) {
-  const ScanPage listed = Page({}, {}).page;
+  const ScanPage listed = Page({}, HeldSnapshot(), BackupQuery()).page;
   ASSERT_NE(listed.next, "");
   DeleteKey();
   Sweep();
-  EXPECT_EQ(Read("k", {}, {.index = listed.index}).parts, abc_);
+  EXPECT_EQ(Read("k", {}, HeldSnapshot{listed.index}).parts, abc_);
   EXPECT_EQ(scans->NextWakeAt(), Instant() + ScanSnapshots::kMaxIdle);
-  EXPECT_EQ(Page({listed.next}, {.index = listed.index}).page.next, "");
+  EXPECT_EQ(Page({listed.next}, HeldSnapshot{listed.index}, BackupQuery()).page.next, "");
   EXPECT_EQ(scans->NextWakeAt(), Instant() + ScanSnapshots::kMaxIdleFinished);
 }
 
@@ -252,7 +253,8 @@ TEST_F(PartsTest, ALookupHoldsItsSnapshotBrieflyAndCountsAsNoReader) {
     const ScanQuery query{.range = {"k", std::string("k") + '\0'},
                           .limit = 1,
                           .max_bytes = 1,
-                          .snapshot = ScanSnapshot{.index = index, .parts = PartsQuery{0, from}}};
+                          .view = HeldSnapshot{index},
+                          .subject = PartsQuery{0, from}};
     return scans->Read(query, {&source, 1}, {}, {}).value().page;
   };
   const Index index = look_up(std::nullopt, UINT64_MAX).index;

@@ -31,7 +31,7 @@ class ScanSnapshotsTest : public ::testing::Test {
 
   ScanRead Read(std::optional<Index> index = {}, const std::string& from = "") {
     query_.range.start = from;
-    query_.snapshot->index = index;
+    query_.view = HeldSnapshot{index};
     return snapshots_.Read(query_, std::span(&source_, 1), {}, now_).value();
   }
 
@@ -40,7 +40,7 @@ class ScanSnapshotsTest : public ::testing::Test {
   storage::MemoryLog log_;
   ScanSnapshots snapshots_{store_, log_};
   ScanSource source_{PartitionId{0}};
-  ScanQuery query_{.limit = 1, .max_bytes = 100, .snapshot = ScanSnapshot{}};
+  ScanQuery query_{.limit = 1, .max_bytes = 100, .subject = BackupQuery()};
   Instant now_;
 };
 
@@ -57,7 +57,7 @@ TEST_F(ScanSnapshotsTest, KnownValuesComeAsHashesAndExpiredKeysNotAtAll) {
   Set("b", "over", 100);
   Set("c", "new", 101);
   query_.limit = 9;
-  query_.snapshot->known = 1;
+  query_.subject = BackupQuery{.known = 1};
   const ScanPage page = Read().page;
   ASSERT_EQ(page.entries.size(), 2U);
   EXPECT_EQ(page.entries[0],
@@ -69,7 +69,7 @@ TEST_F(ScanSnapshotsTest, KnownValuesComeAsHashesAndExpiredKeysNotAtAll) {
 TEST_F(ScanSnapshotsTest, APageStandsForABoundedSizeOfKnownValues) {
   Set("a", std::string(2000, 'v'));
   query_.limit = 9;
-  query_.snapshot->known = source_.applied;
+  query_.subject = BackupQuery{.known = source_.applied};
   EXPECT_EQ(Read().page.next, "b");
 }
 

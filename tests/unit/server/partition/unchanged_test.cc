@@ -38,7 +38,8 @@ TEST(UnchangedSinceTest, MarksWithTheSameIndexHaveTheSameEntries) {
     }
     replica.Do(Mutation(), Mark{cut});
     const std::optional<Index> since = replica.last.cuts.at(0).unchanged_since;
-    const std::vector<ScanEntry> entries = replica.Page({}, {}).page.entries;
+    const std::vector<ScanEntry> entries =
+        replica.Page({}, HeldSnapshot(), BackupQuery()).page.entries;
     if (since == earlier) {
       ++unchanged;
       ASSERT_TRUE(entries == listed) << cut;

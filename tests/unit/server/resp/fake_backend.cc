@@ -146,7 +146,7 @@ node::Result FakeBackend::Serve(const node::Operation& operation) {
   served.emplace_back(NameOf(KindOf(operation)));
   if (const auto refusal = before ? before(operation) : std::nullopt) return *refusal;
   if (const auto* scan = std::get_if<node::Scan>(&operation)) {
-    return scan->query.snapshot && scan->query.snapshot->parts ? LookUp(scan->query) : Page(*scan);
+    return scan->query.parts() != nullptr ? LookUp(scan->query) : Page(*scan);
   }
   if (const auto* get = std::get_if<node::Get>(&operation)) {
     const node::Found found = Find(get->key, get->omit_value, get->cached);
@@ -306,12 +306,12 @@ node::Result FakeBackend::Write(const node::KeyWrite& write) {
 }
 
 node::Result FakeBackend::LookUp(const node::ScanQuery& query) {
-  const Index index = query.snapshot->index.value_or(version_);
+  const Index index = IndexOf(query.view).value_or(version_);
   if (index == version_ && !snapshots.contains(index)) snapshots[index] = {keys, parts};
   if (!snapshots.contains(index)) return Refusal{Reason::kNotFound, "no such snapshot"};
   Snapshot& snapshot = snapshots.at(index);
   const std::string& key = query.range.start;
-  const PartNumber from = query.snapshot->parts->from;
+  const PartNumber from = query.parts()->from;
   node::ScanPage page{.index = index, .parts = partition::PartsPage()};
   if (from == 0 && snapshot.keys.contains(key)) {
     page.entries.push_back({key, snapshot.keys.at(key).value, snapshot.keys.at(key).version});
@@ -326,7 +326,7 @@ node::Result FakeBackend::LookUp(const node::ScanQuery& query) {
 
 node::ScanPage FakeBackend::Page(const node::Scan& scan) const {
   node::ScanPage page;
-  if (scan.query.snapshot) page.index = version_;
+  if (!scan.query.lists_keys()) page.index = version_;
   for (auto at = keys.lower_bound(scan.query.range.start);
        at != keys.end() && scan.query.range.Contains(at->first); ++at) {
     const auto& [key, stored] = *at;

@@ -52,10 +52,11 @@ TEST_F(ConvertPartsTest, AMalformedEditOrDraftIsRefused) {
 }
 
 TEST_F(ConvertPartsTest, RequestsReachTheOwnerUnchanged) {
-  const node::ScanSnapshot snapshot{.parts = partition::PartsQuery{.since = 5, .from = 6}};
+  const node::ScanQuery parts{.view = node::BackupCut{2, 3, {4}},
+                              .subject = node::PartsQuery{.since = 5, .from = 6}};
   for (const node::Operation& operation : std::vector<node::Operation>{
            std::get<node::Operation>(ParseWrite("draft { id: 3 parts { value: 'x' } }")),
-           node::GetParts{"k", {7, 0}, true}, node::ScanPart{.query = {.snapshot = snapshot}}}) {
+           node::GetParts{"k", {7, 0}, true}, node::ScanPart{.query = parts}}) {
     peer_pb::Forward sent;
     Write(node::Forward{.partition = {}, .replica = {}, .operation = operation}, sent);
     EXPECT_TRUE(rpc::Read(sent).value().operation == operation) << operation.index();

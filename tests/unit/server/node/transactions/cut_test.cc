@@ -26,7 +26,7 @@ class CutTest : public Transacting {
   }
 
   static ScanRequest PageOf(PartitionId partition, const std::string& token) {
-    return {.partition = partition, .snapshot = ScanSnapshot{}, .cut = token};
+    return {.partition = partition, .backup = BackupQuery{}, .cut = token};
   }
 
   // The value of the partition's first key in the cut, or the refusal.

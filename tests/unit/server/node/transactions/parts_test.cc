@@ -73,7 +73,7 @@ TEST_F(KeyWithPartsTest, ItsValueGoesOnlyToClientsThatAcceptParts) {
   EXPECT_THAT(Do(Get{b_}), is_refused);
   EXPECT_THAT(Do(AtomicRead{{a_, b_}}), is_refused);
   EXPECT_THAT(List({}), is_refused);
-  EXPECT_THAT(List({.partition = participant_, .snapshot = ScanSnapshot{.known = version_}}),
+  EXPECT_THAT(List({.partition = participant_, .backup = BackupQuery{.known = version_}}),
               is_refused);
   EXPECT_THAT(Watch(1, {.query = {b_, false}}), is_refused);
 
@@ -120,7 +120,7 @@ TEST_F(KeyWithPartsTest, AReadOfPartsIsRefusedWithAWrongKeyOrToken) {
                                      {.key = b_, .since = 1, .after = after},
                                      {.key = b_, .after = "x"},
                                      {.key = b_, .cut = "x"},
-                                     {.key = b_, .cut = CutToken(home_, {.index = 1, .cut = 1})}}) {
+                                     {.key = b_, .cut = CutToken(home_, {.id = 1, .index = 1})}}) {
     EXPECT_THAT(ReadParts(request), StartsWith("BAD_REQUEST"));
   }
 }

@@ -207,7 +207,7 @@ TEST_F(ForPortTest, ScansCountsAndBackupsSkipMessages) {
        std::vector<ScanRequest>{{},
                                 {.limit = 5},
                                 {.want = ScanWant::kCount, .partition = partition},
-                                {.partition = partition, .snapshot = ScanSnapshot{}}}) {
+                                {.partition = partition, .backup = BackupQuery{}}}) {
     const CallId call = world_.Call(kN3, std::get<Scan>(MakeScan(request)));
     world_.Await(call);
     const auto& page = std::get<ScanPage>(world_.ResultOf(call));

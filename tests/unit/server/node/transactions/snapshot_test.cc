@@ -188,7 +188,7 @@ TEST_F(RangeSnapshotTest, OneTooManyIsRefusedAndDisplacesNeitherASnapshotNorACut
   EXPECT_EQ(ValuesIn(tokens.front()), " a b");
   const PartitionId partition = world_.PartitionOfKey(rb_);
   const std::string of_cut = std::get<CutTokens>(world_.ResultOf(cut)).tokens.at(partition.value);
-  EXPECT_EQ(ValuesOf({.partition = partition, .snapshot = ScanSnapshot{}, .cut = of_cut}), " b");
+  EXPECT_EQ(ValuesOf({.partition = partition, .backup = BackupQuery{}, .cut = of_cut}), " b");
 
   (void)ReleaseSnapshot(DecodeSnapshotToken(tokens.back()).value());
   (void)TakeSnapshot();
