@@ -3,7 +3,7 @@
 //   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers,
 //                          Subrequests
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
-//   scans                  ScanService, ReadBounds
+//   scans                  ScanService, AtomicPages, ReadBounds
 //   watches                WatchService
 //   transactions           LockTable, TransactionService with its ReadBarrier, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
@@ -64,6 +64,7 @@
 #include "server/node/requests/routing_table.h"
 #include "server/node/requests/subrequests.h"
 #include "server/node/requests/write_executor.h"
+#include "server/node/scan/atomic_pages.h"
 #include "server/node/scan/read_bounds.h"
 #include "server/node/scan/scan_service.h"
 #include "server/node/transactions/transaction_service.h"
@@ -161,6 +162,7 @@ struct NodeParts {
   TransactionService transactions{
       {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, subrequests, gets},
       writes};
+  AtomicPages atomic_pages{transactions.shard(), transactions.barrier(), bounds, scans.gatherer};
   WatchService watches;
   Incidents incidents;
   Heartbeats heartbeats{context, outbox,     peers,  replicas,       disk,  damage,

@@ -150,6 +150,7 @@ Counts Node::CountsAt(Instant now) const {
   parts.snapshots.AddTo(counts);
   parts.expiry.AddTo(counts);
   parts.scans.AddTo(counts);
+  parts.atomic_pages.AddTo(counts);
   parts.watches.AddTo(counts);
   parts.transactions.AddTo(counts);
   return counts;

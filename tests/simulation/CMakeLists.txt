@@ -18,6 +18,7 @@ add_library(kvd_simulation STATIC
   actors/overload.cc actors/promoter.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   actors/silent_corruption.cc actors/fewer_replicas.cc actors/bankers.cc actors/snapshot_readers.cc
+  actors/atomic_page_readers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc machine/process_faults.cc
   redis/backend.cc redis/checker.cc redis/clients.cc redis/consumers.cc
   redis/port.cc redis/workload.cc

@@ -131,6 +131,8 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   const bool breaks_ranges = BreaksRanges(options);
   if (draws_all && options.has_bank) swarm.bank_operations = options.is_long ? 600 : 60;
   if (breaks_ranges) FavourBank(swarm);
+  swarm.reads_atomic_pages = draws_all || (options.sabotage >= Sabotage::kBoundIgnoresVersions &&
+                                           options.sabotage <= Sabotage::kReaderNotesBounds);
   if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts ||
       breaks_ranges) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;

@@ -105,6 +105,13 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
                   counts.scan_records);
   page.AddGauge("kvd_node_scans_waiting", "Scans of clients that wait behind other scans.",
                 counts.scans_waiting);
+  for (const auto& [outcome, tries] : {std::pair("accepted", counts.atomic_pages.accepted),
+                                       std::pair("retry", counts.atomic_pages.retries),
+                                       std::pair("snapshot", counts.atomic_pages.fallbacks)}) {
+    page.AddCounter("kvd_node_atomic_page_tries_total",
+                    "Tries to read a page of a scan as one state without a lock.", tries,
+                    {{"outcome", outcome}});
+  }
   AddWatches(page, counts);
   AddTransactions(page, counts);
   page.AddCounter("kvd_partition_duplicates_total",

@@ -17,6 +17,13 @@
 
 namespace kvd::node {
 
+// How the tries to read an atomic page without a lock have ended.
+struct AtomicPageCounts {
+  uint64_t accepted = 0;
+  uint64_t retries = 0;    // The page had changed, and was tried again.
+  uint64_t fallbacks = 0;  // The page had changed, and was left to a snapshot.
+};
+
 // Totals since the node started, over all groups with a local replica.
 struct GroupCounts {
   // Elections started by this node, indexed by ElectionCause.
@@ -45,6 +52,7 @@ struct Counts {
 
   uint64_t scan_records = 0;   // Records that scans examined.
   uint64_t scans_waiting = 0;  // Scans that are queued now.
+  AtomicPageCounts atomic_pages = {};
 
   uint64_t watches = 0;             // Watches of clients that are open now.
   uint64_t watch_events = 0;        // Events sent to them.
@@ -71,6 +79,9 @@ inline void Merge(Counts& first, const Counts& other) {
   first.retained_log_bytes += other.retained_log_bytes;
   first.scan_records += other.scan_records;
   first.scans_waiting += other.scans_waiting;
+  first.atomic_pages.accepted += other.atomic_pages.accepted;
+  first.atomic_pages.retries += other.atomic_pages.retries;
+  first.atomic_pages.fallbacks += other.atomic_pages.fallbacks;
   first.watches += other.watches;
   first.watch_events += other.watch_events;
   first.watch_restarts += other.watch_restarts;

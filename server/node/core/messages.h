@@ -318,6 +318,7 @@ struct ScanBatch {
 
   std::vector<Commit> commits;  // Ascending. In a frame, at least one.
   std::vector<Page> pages = {};
+  std::vector<Index> bounds = {};  // None, or one for each commit. See scan/read_bounds.h.
 
   friend bool operator==(const ScanBatch&, const ScanBatch&) = default;
 };

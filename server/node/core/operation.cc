@@ -143,7 +143,8 @@ uint64_t SizeOf(const Operation& operation) {
   if (const auto* get = std::get_if<Get>(&operation)) return kOverheadPerKey + get->key.size();
   if (const auto* scan = std::get_if<Scan>(&operation)) return of_query(scan->query);
   if (const auto* part = std::get_if<ScanPart>(&operation)) {
-    return of_query(part->query) + sizeof(PartitionId) * part->partitions.size();
+    return of_query(part->query) + sizeof(PartitionId) * part->partitions.size() +
+           sizeof(Index) * part->bounds.size();
   }
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
     return kOverheadPerKey + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();

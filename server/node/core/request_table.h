@@ -177,6 +177,7 @@ class RequestTable {
 
   // Exempts the request from Expire(). The caller must answer it in time.
   void ClearDeadline(Ticket ticket) { deadlines_.erase({requests_.at(ticket).deadline, ticket}); }
+  void RestoreDeadline(Ticket ticket) { deadlines_.emplace(requests_.at(ticket).deadline, ticket); }
 
   // Moves the deadline of a forwarded request forward, once, so that a refusal at the deadline
   // reaches the sender before it gives up. `round_trip`: to that sender.

@@ -185,7 +185,8 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
             .partition = request.partition,
             .accepts_parts = request.accepts_parts,
             .wants_stamp = request.wants_stamp,
-            .wants_only_keys = request.wants_stamp && request.want == ScanWant::kKeys};
+            .wants_only_keys = request.wants_stamp && request.want == ScanWant::kKeys,
+            .atomic = request.atomic};
   if (request.backup) {
     scan.query.view = HeldSnapshot();
     scan.query.subject = *request.backup;
@@ -281,7 +282,10 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool can_be_cut = !needs_one || part.partitions.size() == 1;
   const bool can_be_read =
       !query.range.empty() && (query.lists_keys() || query.direction == Direction::kForward);
-  if (has_partitions && is_bounded && can_be_cut && can_be_read) return std::nullopt;
+  const bool can_be_proved = part.bounds.empty() || (part.bounds.size() == part.partitions.size() &&
+                                                     query.is_of_latest() && !part.stale);
+  if (has_partitions && can_be_proved && is_bounded && can_be_cut && can_be_read)
+    return std::nullopt;
   return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }
 
@@ -291,6 +295,7 @@ bool IsPageOf(const ScanPart& part, const ScanPage& page) {
   const PartsQuery* parts = part.query.parts();
   if (page.parts.has_value() != (parts != nullptr && !page.partitions.empty())) return false;
   if (page.parts && page.parts->next && *page.parts->next <= parts->from) return false;
+  if (!page.applied.empty() && page.applied.size() != page.partitions.size()) return false;
   const KeyRange& range = part.query.range;
   const auto is_in_range = [&](const ScanEntry& entry) { return range.Contains(entry.key); };
   const bool moves_on = page.next.empty() || (page.next > range.start && range.Contains(page.next));

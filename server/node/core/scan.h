@@ -55,6 +55,7 @@ struct ScanRequest {
   bool accepts_parts = false;
   std::string snapshot_token = {};  // Of a snapshot of ranges.
   bool wants_stamp = false;
+  bool atomic = false;
 };
 
 // The fields of kvd.v1.ReadPartsRequest, not validated yet.
@@ -78,6 +79,13 @@ struct Scan {
   bool wants_stamp = false;
   bool wants_only_keys = false;  // The query asks for more only to make the stamp.
 
+  // The page must show one state. That is ignored in a stale scan and below Feature::kAtomicPages,
+  // so only ScanPage::is_atomic says that it does.
+  bool atomic = false;
+
+  // Set in the tries of an atomic page. The page is read once, and says whether it is atomic.
+  bool wants_proof = false;
+
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
@@ -92,6 +100,7 @@ struct ScanPart {
   ScanQuery query;
   bool stale = false;
   std::vector<PartitionId> partitions = {};  // The partitions to read; ascending, not empty.
+  std::vector<Index> bounds = {};  // None, or one for each partition. See scan/read_bounds.h.
 
   friend bool operator==(const ScanPart&, const ScanPart&) = default;
 };

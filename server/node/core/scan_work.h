@@ -45,12 +45,14 @@ struct ScanOrder {
   Ticket ticket;
   Scan scan;
   Instant deadline;
+  std::vector<Index> bounds = {};  // Those of all partitions, if the page needs a proof.
 };
 
 // The page or the refusal that resulted from a ScanOrder, or from ScanRounds.
 struct ScanResult {
   Ticket ticket;  // Identifies the client's scan.
   Result result;
+  std::vector<Commit> applied = {};  // What the owners of an order with bounds have applied.
 };
 
 // The driver runs ScanSnapshots::Read(), then calls OnScanned(). It may skip reads past `deadline`.

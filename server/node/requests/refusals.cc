@@ -29,6 +29,15 @@ Refusal BehindOtherScans(const Context& context, const Request& request) {
   return refusal;
 }
 
+Refusal NoSnapshotInTime(const Context& context, const Request& request) {
+  Refusal refusal = TooLate(context);
+  refusal.message = fmt::format(
+      "the keys from {} on kept changing, and could not be read at one moment within {}; not read; "
+      "allow more time or scan without atomic, and if it lasts run kvctl doctor",
+      Quoted(std::get<Scan>(request.operation).query.range.start), ForPeople(request.budget));
+  return refusal;
+}
+
 }  // namespace
 
 Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition) {
@@ -103,6 +112,8 @@ Refusal BehindLargeWrite(const Request& request) {
 }
 
 Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request& request) {
+  if (request.is_scan() && request.stage == Stage::kQueued)
+    return NoSnapshotInTime(context, request);
   if (request.is_scan()) return BehindOtherScans(context, request);
   const bool tried = request.stage == Stage::kForwarded || request.stage == Stage::kLog;
   const bool asked = request.tries > 0 || request.stage == Stage::kReading;

@@ -25,7 +25,8 @@ bool BatchReader::IsWellFormed(const ScanBatch& batch) const {
     return page.query.is_of_latest() && !RefuseScan(part, *context_.topology) &&
            page.query.want != ScanWant::kCount;
   };
-  return !commits.empty() && std::ranges::all_of(batch.pages, is_plain) &&
+  const bool has_all_bounds = batch.bounds.empty() || batch.bounds.size() == commits.size();
+  return !commits.empty() && has_all_bounds && std::ranges::all_of(batch.pages, is_plain) &&
          std::ranges::adjacent_find(commits, std::greater_equal(), &Commit::partition) ==
              commits.end();
 }
@@ -48,11 +49,14 @@ void BatchReader::OnConfirmed(Confirmation confirmed) {
 }
 
 void BatchReader::Read(Waiting waiting, Times times) {
-  auto [commits, pages] = std::move(waiting.batch);
+  auto [commits, pages, bounds] = std::move(waiting.batch);
   std::vector<partition::ScanSource> sources;
   sources.reserve(commits.size());
   for (const Commit& commit : commits) {
     sources.push_back({commit.partition, commit.index, /*heeds_locks=*/true});
+  }
+  for (size_t i = 0; i < bounds.size(); ++i) {
+    sources[i].bound = bounds_.At(sources[i].partition, bounds[i]);
   }
   const uint64_t first = next_number_;
   Reading reading{waiting.asker, waiting.arrived, commits.size(), pages.size(), std::move(times)};

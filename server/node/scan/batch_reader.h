@@ -24,6 +24,7 @@
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/scan/node_confirmer.h"
+#include "server/node/scan/read_bounds.h"
 #include "server/partition/reads/scan_read.h"
 
 namespace kvd::node {
@@ -34,12 +35,14 @@ class BatchReader {
   static constexpr uint64_t kMaxUnsentBytes = 256U << 10U;
 
   BatchReader(const Context& context, Effects& effects, PeerOutbox& outbox,
-              const std::optional<Replicas>& replicas, Expiry& expiry, NodeConfirmer& confirmer)
+              const std::optional<Replicas>& replicas, Expiry& expiry, const ReadBounds& bounds,
+              NodeConfirmer& confirmer)
       : context_(context),
         effects_(effects),
         outbox_(outbox),
         replicas_(replicas),
         expiry_(expiry),
+        bounds_(bounds),
         confirmer_(confirmer),
         next_number_(context.shard.NumberAbove(kFirstRoundNumber)) {}
 
@@ -91,6 +94,7 @@ class BatchReader {
   PeerOutbox& outbox_;
   const std::optional<Replicas>& replicas_;
   Expiry& expiry_;
+  const ReadBounds& bounds_;
   NodeConfirmer& confirmer_;
 
   std::map<uint64_t, Waiting> waiting_;  // By the number of the confirmation.

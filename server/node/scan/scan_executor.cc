@@ -197,6 +197,12 @@ ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
                                     .cut = cuts_.Find(partition, *request.cut())}
             : partition::ScanSource{partition, router_.AppliedOf(partition), heeds_locks});
   }
+  if (asked.bounds.empty()) return job;
+  for (partition::ScanSource& source : job.sources) {
+    const auto place = std::ranges::lower_bound(asked.partitions, source.partition);
+    const auto position = static_cast<size_t>(place - asked.partitions.begin());
+    source.bound = bounds_.At(source.partition, asked.bounds[position]);
+  }
   return job;
 }
 
@@ -245,6 +251,11 @@ void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) 
   if (AwaitOverdue(part, *read)) return Wait(std::move(part));
   const auto now_of = [this](PartitionId partition) { return expiry_.NowForReads(partition); };
   SetTimesLeft(context_, now_of, read->page);
+  if (!std::get<ScanPart>(router_.table().Find(ticket)->operation).bounds.empty()) {
+    for (const PartitionId partition : read->page.partitions) {
+      read->page.applied.push_back(router_.AppliedOf(partition));
+    }
+  }
   router_.Finish(ticket, std::move(read->page));
 }
 

@@ -31,6 +31,7 @@
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/roll_calls.h"
+#include "server/node/scan/read_bounds.h"
 #include "server/partition/reads/scan_read.h"
 
 namespace kvd::node {
@@ -43,7 +44,8 @@ class ScanExecutor final : public Executor {
  public:
   ScanExecutor(const Context& context, Effects& effects, const std::optional<Peers>& peers,
                std::optional<Replicas>& replicas, Expiry& expiry, LockTable& locks,
-               const KeptCuts& cuts, RollCalls& roll_calls, RequestRouter& router)
+               const KeptCuts& cuts, const ReadBounds& bounds, RollCalls& roll_calls,
+               RequestRouter& router)
       : context_(context),
         effects_(effects),
         peers_(peers),
@@ -51,6 +53,7 @@ class ScanExecutor final : public Executor {
         expiry_(expiry),
         locks_(locks),
         cuts_(cuts),
+        bounds_(bounds),
         roll_calls_(roll_calls),
         router_(router) {}
 
@@ -113,6 +116,7 @@ class ScanExecutor final : public Executor {
   Expiry& expiry_;
   LockTable& locks_;
   const KeptCuts& cuts_;
+  const ReadBounds& bounds_;
   RollCalls& roll_calls_;
   RequestRouter& router_;
 

@@ -31,9 +31,16 @@ void AddStamp(const Scan& scan, const topology::Topology& cluster, ScanPage& pag
   page.stamp = EncodeStamp(check);
 }
 
+// A page of one partition or of a snapshot is one state without any proof.
+bool NeedsBounds(const Scan& scan) {
+  return scan.wants_proof && !scan.partition && scan.query.is_of_latest() &&
+         !scan.query.range.empty();
+}
+
 void PrepareForClient(Scan scan, const topology::Topology& cluster, ScanPage& page) {
   if (scan.wants_stamp) AddStamp(scan, cluster, page);
   page.is_of_snapshot = std::holds_alternative<RangeSnapshot>(scan.query.view);
+  page.is_atomic = NeedsBounds(scan) ? page.is_atomic : scan.wants_proof;
   page.direction = scan.query.direction;
   if (!scan.query.lists_keys()) PinIndex(scan.query.view, page.index);
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
@@ -135,6 +142,9 @@ ScanGatherer::Gathering& ScanGatherer::Begin(ScanOrder order) {
 
 void ScanGatherer::AskOwners(Gathering& gathering) {
   KVD_CHECK(context_.shard.count > 0, "a node has a shard");
+  if (NeedsBounds(gathering.order.scan)) {
+    gathering.order.bounds = bounds_.OfAll(context_.topology->partitions());
+  }
   const std::optional<PartitionId> only = gathering.order.scan.partition;
   for (uint32_t shard = 0; shard < context_.shard.count; ++shard) {
     if (shard == context_.shard.index) continue;
@@ -176,6 +186,11 @@ void ScanGatherer::OnResult(ScanResult result, std::span<const PartitionId> aske
       if (!std::ranges::binary_search(page->partitions, partition))
         gathering.unasked.push_back({partition});
     }
+    for (size_t i = 0; i < page->applied.size(); ++i) {
+      gathering.applied.push_back({.partition = page->partitions[i], .index = page->applied[i]});
+    }
+    gathering.applied.insert(gathering.applied.end(), result.applied.begin(), result.applied.end());
+    gathering.is_atomic = gathering.is_atomic && page->is_atomic;
     gathering.page.Merge(std::move(*page));
     --gathering.in_flight;
     GoOn(gathering);
@@ -189,13 +204,17 @@ void ScanGatherer::OnResult(ScanResult result, std::span<const PartitionId> aske
 }
 
 void ScanGatherer::GoOn(Gathering& gathering) {
-  const auto& [ticket, scan, deadline] = gathering.order;
+  const auto& [ticket, scan, deadline, bounds] = gathering.order;
   while (!gathering.unasked.empty() && gathering.in_flight < kMaxPartsInFlight) {
     ScanPart part{scan.query, scan.stale, std::move(gathering.unasked.back())};
     gathering.unasked.pop_back();
     if (!scan.partition) {
       part.query =
           ShareOfQuery(scan.query, part.partitions.size(), context_.topology->partitions());
+    }
+    if (!bounds.empty()) {
+      for (const PartitionId partition : part.partitions)
+        part.bounds.push_back(bounds[partition.value]);
     }
     ++gathering.in_flight;
     auto done = [this, of = ticket, asked = part.partitions](Result&& page) {
@@ -205,6 +224,8 @@ void ScanGatherer::GoOn(Gathering& gathering) {
   }
   if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();
+  page.is_atomic = gathering.is_atomic;
+  bounds_.Learn(gathering.applied);
   recent_entries_ = std::max<uint64_t>(page.entries.size() + page.count, recent_entries_ * 7 / 8);
   if (IsAcceptedHere(ticket)) PrepareForClient(scan, *context_.topology, page);
   End(ticket, std::move(page));
@@ -219,7 +240,9 @@ void ScanGatherer::End(Ticket ticket, Result result) {
     return router_.Finish(ticket, std::move(result));
   }
   const uint32_t shard = ShardOfNumber(ticket.value, context_.shard.count);
-  effects_.shard_mail.SendTo(shard, ScanResult{ticket, std::move(result)});
+  ScanResult told{ticket, std::move(result)};
+  if (ended) told.applied = std::move(ended.mapped().applied);
+  effects_.shard_mail.SendTo(shard, std::move(told));
 }
 
 }  // namespace kvd::node

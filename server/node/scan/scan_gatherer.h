@@ -24,6 +24,7 @@
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
 #include "server/node/requests/subrequests.h"
+#include "server/node/scan/read_bounds.h"
 #include "server/node/scan/scan_rounds.h"
 
 namespace kvd::node {
@@ -35,13 +36,14 @@ class ScanGatherer final : public Executor {
   static constexpr size_t kMaxRunning = 4;
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
-               const Admission& admission, KeptCuts& cuts, ScanRounds& rounds,
+               const Admission& admission, KeptCuts& cuts, ReadBounds& bounds, ScanRounds& rounds,
                RequestRouter& router, Subrequests& subrequests)
       : context_(context),
         effects_(effects),
         routes_(routes),
         admission_(admission),
         cuts_(cuts),
+        bounds_(bounds),
         rounds_(rounds),
         router_(router),
         subrequests_(subrequests) {}
@@ -74,8 +76,10 @@ class ScanGatherer final : public Executor {
     partition::PageBuilder page;
     // Groups of partitions that have not been requested yet. Each group becomes one ScanPart.
     std::vector<std::vector<PartitionId>> unasked = {};
-    size_t in_flight = 0;  // Unanswered requests to owners and to other shards.
-    uint64_t entries = 0;  // Its part of Accepted::entries.
+    size_t in_flight = 0;              // Unanswered requests to owners and to other shards.
+    uint64_t entries = 0;              // Its part of Accepted::entries.
+    bool is_atomic = true;             // All readers so far have proved their parts.
+    std::vector<Commit> applied = {};  // As in ScanResult.
   };
 
   [[nodiscard]] uint64_t LikelyEntriesOf(const Scan& scan) const;
@@ -95,6 +99,7 @@ class ScanGatherer final : public Executor {
   const RoutingTable& routes_;
   const Admission& admission_;
   KeptCuts& cuts_;
+  ReadBounds& bounds_;
   ScanRounds& rounds_;
   RequestRouter& router_;
   Subrequests& subrequests_;

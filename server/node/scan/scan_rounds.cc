@@ -27,6 +27,7 @@ bool ScanRounds::Offer(const ScanOrder& order) {
   waiting_.push_back(NewNumber());
   pages_.emplace(waiting_.back(), Page{order.ticket, std::move(query), order.deadline,
                                        order.deadline, std::move(found)});
+  pages_.at(waiting_.back()).wants_proof = order.scan.wants_proof;
   first_due_ = std::min(first_due_, order.deadline);
   return true;
 }
@@ -39,10 +40,7 @@ bool ScanRounds::MayBegin() const {
 void ScanRounds::Settle() {
   for (ForwardReply& reply : reader_.TakeOwnReplies()) OnOwnReply(std::move(reply));
   if (first_due_ <= context_.now) GiveBackDue(context_.now);
-  if (MayBegin()) {
-    asking_.swap(waiting_);
-    confirmation_ = confirmer_.ConfirmAll();
-  }
+  if (MayBegin()) BeginRound();
   for (Confirmation& confirmed : confirmer_.Settle()) {
     if (confirmed.number == confirmation_) {
       ReadHere(std::exchange(asking_, {}), std::move(confirmed));
@@ -52,19 +50,37 @@ void ScanRounds::Settle() {
   }
 }
 
+void ScanRounds::BeginRound() {
+  asking_.swap(waiting_);
+  const auto wants_proof = [this](uint64_t number) {
+    const auto page = pages_.find(number);
+    return page != pages_.end() && page->second.wants_proof;
+  };
+  asking_bounds_.clear();
+  if (std::ranges::any_of(asking_, wants_proof)) {
+    asking_bounds_ = bounds_.OfAll(context_.topology->partitions());
+  }
+  confirmation_ = confirmer_.ConfirmAll();
+}
+
 void ScanRounds::ReadHere(std::vector<uint64_t> pages, Confirmation confirmed) {
   if (confirmed.has_failed) return Fail(pages);
   std::erase_if(pages, [this](uint64_t page) { return !pages_.contains(page); });
   if (pages.empty()) return;
   std::vector<NodeId> fit = peers_->ids();
   std::erase_if(fit, [this](NodeId peer) { return !peers_->MayLead(peer); });
+  if (!asking_bounds_.empty() && !confirmed.elsewhere.empty()) {
+    const auto elsewhere = std::make_shared<const std::vector<Commit>>(confirmed.elsewhere);
+    for (const uint64_t page : pages) pages_.at(page).elsewhere = elsewhere;
+  }
   auto peers = ChooseReaders(context_, fit, std::move(confirmed.elsewhere));
   if (!peers) return Fail(pages);
 
   std::vector<NodeId> readers = {context_.self};
   for (const auto& [peer, its_commits] : *peers) readers.push_back(peer);
   for (const uint64_t page : pages) pages_.at(page).awaited = readers;
-  Round round{pages, pages.size(), context_.topology->partitions(), *std::move(peers)};
+  Round round{pages, pages.size(), context_.topology->partitions(), *std::move(peers),
+              std::exchange(asking_bounds_, {})};
   reader_.ReadOwn(BatchOf(round, std::move(confirmed.here)), std::move(confirmed.times));
   reading_.emplace(pages.back(), std::move(round));
 }
@@ -99,6 +115,9 @@ ScanBatch ScanRounds::BatchOf(const Round& round, std::vector<Commit> commits) c
     batch.pages.push_back({number, ShareOfQuery(page.query, batch.commits.size(), round.partitions),
                            std::max(page.give_up_at - context_.now, Duration::zero())});
   }
+  if (round.bounds.empty()) return batch;
+  batch.bounds.reserve(batch.commits.size());
+  for (const Commit& one : batch.commits) batch.bounds.push_back(round.bounds[one.partition.value]);
   return batch;
 }
 
@@ -123,8 +142,13 @@ void ScanRounds::Merge(NodeId reader, ForwardReply reply) {
   auto* read = std::get_if<ScanPage>(&reply.result);
   if (read == nullptr) return Fail({reply.id}, reader == context_.self ? kPause : BackOff());
   Page& page = found->second;
+  page.is_atomic = page.is_atomic && read->is_atomic;
   page.found.Merge(std::move(*read));
-  if (page.awaited.empty()) Finish(reply.id, std::move(page.found).Build());
+  if (!page.awaited.empty()) return;
+  if (page.elsewhere) bounds_.Learn(*page.elsewhere);
+  ScanPage whole = std::move(page.found).Build();
+  whole.is_atomic = page.is_atomic;
+  Finish(reply.id, std::move(whole));
 }
 
 void ScanRounds::Finish(uint64_t page, Result result) {

@@ -5,6 +5,8 @@
 //     random sample of all, and so tell where each page ends at the latest.
 //  3. If there are other partitions, few peers read them up to there (scan_shares.h).
 //
+// If a page needs a proof that it is atomic, the round notes its bounds before step 1.
+//
 // Whatever needs an owner is given back to the ScanGatherer: a page with a locked key or one that
 // should have expired, and all pages of a round that is slow or lacks a partition. So is a long
 // page that is not cached, because the owners read their partitions side by side.
@@ -17,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -30,6 +33,7 @@
 #include "server/node/replicas/stall_detector.h"
 #include "server/node/scan/batch_reader.h"
 #include "server/node/scan/node_confirmer.h"
+#include "server/node/scan/read_bounds.h"
 #include "server/node/scan/scan_shares.h"
 
 namespace kvd::node {
@@ -46,12 +50,14 @@ class ScanRounds {
   // Numbers begin above `last_number`, so that no answer to an earlier process counts.
   ScanRounds(const Context& context, PeerOutbox& outbox, const std::optional<Peers>& peers,
              const std::optional<Replicas>& replicas, const StallDetector& stalls,
-             NodeConfirmer& confirmer, BatchReader& reader, uint64_t last_number)
+             ReadBounds& bounds, NodeConfirmer& confirmer, BatchReader& reader,
+             uint64_t last_number)
       : context_(context),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
         stalls_(stalls),
+        bounds_(bounds),
         confirmer_(confirmer),
         reader_(reader),
         next_number_(context.shard.NumberAbove(last_number + kFirstRoundNumber)) {}
@@ -87,6 +93,10 @@ class ScanRounds {
     partition::PageBuilder found;
     std::vector<NodeId> awaited = {};
     bool waits_for_timeout = false;  // A page that gives up sooner says nothing about the peers.
+    bool wants_proof = false;
+    bool is_atomic = true;  // All readers so far have proved their parts.
+    // The read indexes of the partitions that peers read, if the round has bounds.
+    std::shared_ptr<const std::vector<Commit>> elsewhere = {};
   };
   // A round in step 2.
   struct Round {
@@ -94,10 +104,12 @@ class ScanRounds {
     size_t unread = 0;
     size_t partitions = 0;
     ScanReaders peers = {};
+    std::vector<Index> bounds = {};  // Those of all partitions, or none if no page wants a proof.
   };
 
   [[nodiscard]] bool MayServe(const Scan& scan) const;
   [[nodiscard]] bool MayBegin() const;
+  void BeginRound();
   void ReadHere(std::vector<uint64_t> pages, Confirmation confirmed);
   void OnOwnReply(ForwardReply reply);
   void AskPeers(Round round);
@@ -115,6 +127,7 @@ class ScanRounds {
   const std::optional<Peers>& peers_;
   const std::optional<Replicas>& replicas_;
   const StallDetector& stalls_;
+  ReadBounds& bounds_;
   NodeConfirmer& confirmer_;
   BatchReader& reader_;
 
@@ -123,6 +136,7 @@ class ScanRounds {
   std::vector<uint64_t> waiting_;       // The pages of the next round.
   std::vector<uint64_t> asking_;        // The pages of the round in step 1.
   uint64_t confirmation_ = 0;           // The number of the one that they wait for.
+  std::vector<Index> asking_bounds_;    // Round::bounds of that round.
   std::map<uint64_t, Round> reading_;   // By the number of the last page.
   Instant first_due_ = Instant::max();  // No page is given up earlier.
   Instant paused_until_ = Instant::min();

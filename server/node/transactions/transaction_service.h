@@ -41,6 +41,7 @@ class TransactionService final : public Executor {
 
   void AddTo(Counts& counts) const;
 
+  [[nodiscard]] const ShardParts& shard() const { return shard_; }
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
   [[nodiscard]] AtomicReader& reader() { return reader_; }
   [[nodiscard]] CutExecutor& cut_executor() { return cut_executor_; }

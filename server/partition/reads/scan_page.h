@@ -144,6 +144,13 @@ struct ScanPage {
   bool is_of_snapshot = false;                // This and `stamp` are set only for the client too.
   std::string stamp = {};
 
+  // From a reader: all partitions had bounds, and the page's range has not changed since them.
+  // To a client: the page shows one state.
+  bool is_atomic = false;
+
+  // From an owner that was given bounds: how far it has applied each of `partitions`.
+  std::vector<Index> applied = {};
+
   // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;
 

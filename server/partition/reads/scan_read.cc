@@ -196,7 +196,8 @@ class PageReader {
       const storage::RangeRecord record = storage::RangeRecordOf(entry.key, *value);
       Step(record);
       if (page_.Reaches(record.key))
-        Take({entry.partition}, of->time, /*locks=*/nullptr, record, &value->value);
+        Take({.partition = entry.partition, .bound = of->bound}, of->time, /*locks=*/nullptr,
+             record, &value->value);
       return page_.Reaches(record.key);
     };
     KVD_ASSIGN_OR_RETURN(const bool is_whole,
@@ -220,6 +221,18 @@ class PageReader {
       }
     }
     return OkStatus();
+  }
+
+  // Makes the tests of ReadBound that remain when all sources are read. Finish() makes the last
+  // one, for intents. Keys that were read beyond the end of the page do not count.
+  [[nodiscard]] bool IsUnchanged(std::span<const ScanSource> sources) const {
+    if (sources.empty() || !sources.front().bound) return false;
+    if (first_changed_ && page_.Reaches(*first_changed_)) return false;
+    const KeyRange range = Wanted();
+    return std::ranges::all_of(sources, [&](const ScanSource& source) {
+      const std::optional<ReadBound>& bound = source.bound;
+      return bound && bound->index() <= source.applied && !bound->MayHaveRemoved(range);
+    });
   }
 
   ScanRead Finish() && {
@@ -272,16 +285,17 @@ class PageReader {
   }
 
   void NoteWriters(const ScanSource& source, const Transactions& open) {
-    if (!source.heeds_locks) return;
+    if (!source.heeds_locks || (source.bound && IsBroken(ReadRule::kBoundIgnoresIntents))) return;
     open.ForEachWriterIn(Wanted(), [&](std::string_view key, const Intent& intent) {
       if (IsMessageKey(key)) return;
       const bool is_new = intent.vote > source.applied;
-      if (!is_new || !IsBroken(TransactionRule::kScanSkipsNewIntents)) NoteLocked(key);
+      if (!is_new || !IsBroken(TransactionRule::kScanSkipsNewIntents))
+        KeepFirst(first_locked_, key);
     });
   }
 
-  void NoteLocked(std::string_view key) {
-    if (!first_locked_ || KeyOrder{query_.direction}(key, *first_locked_)) first_locked_ = key;
+  void KeepFirst(std::optional<std::string>& first, std::string_view key) const {
+    if (!first || KeyOrder{query_.direction}(key, *first)) first = key;
   }
 
   void Step(const storage::RangeRecord& record, bool is_record_a_step = true) {
@@ -299,9 +313,12 @@ class PageReader {
     ++read_.records;
     if (IsMessageKey(record.key)) return;
     const UnixMillis end = record.head->expires_at;
+    if (source.bound && !source.bound->IsUnchanged(record.head->version, end, time)) {
+      KeepFirst(first_changed_, record.key);
+    }
     const bool is_past = storage::HasExpired(end, time);
     if (is_past && (locks == nullptr || locks->LockOn(record.key) == nullptr)) return;
-    if (is_past && source.heeds_locks) NoteLocked(record.key);
+    if (is_past && source.heeds_locks) KeepFirst(first_locked_, record.key);
     if (!query_.lists_keys()) return TakeOfSnapshot(record);
     if (end != 0 && !is_past && query_.is_of_latest()) {
       auto& earliest = read_.earliest_expiries.try_emplace(source.partition, end).first->second;
@@ -342,6 +359,7 @@ class PageReader {
   uint64_t hashed_bytes_ = 0;
   std::multimap<std::string, PartitionCursor, KeyOrder> paused_;  // By their next key.
   std::optional<std::string> first_locked_;
+  std::optional<std::string> first_changed_;     // The first key that has changed since its bound.
   std::set<std::string, std::less<>> replaced_;  // The keys that AddCommitted() has dealt with.
   ScanRead read_;
 };
@@ -378,7 +396,10 @@ StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store, cons
     KVD_RETURN_IF_ERROR(reader.Read({source, std::move(range), share}));
   }
   KVD_RETURN_IF_ERROR(reader.ReadPaused());
-  return std::move(reader).Finish();
+  const bool is_unchanged = reader.IsUnchanged(sources);
+  ScanRead read = std::move(reader).Finish();
+  read.page.is_atomic = is_unchanged && read.obstacle == ScanRead::Obstacle::kNone;
+  return read;
 }
 
 }  // namespace
@@ -400,7 +421,7 @@ StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery
     const bool has_locks = applied.transactions && applied.transactions->intents > 0 &&
                            !IsBroken(ReadRule::kIndexIgnoresIntents);
     if (has_locks || applied.index < source.applied) continue;
-    view.partitions.push_back({source.partition, applied.generation, applied.time});
+    view.partitions.push_back({source.partition, applied.generation, applied.time, source.bound});
     const storage::DataSize size = applied.size_estimate.total();
     view.size = {view.size.keys + size.keys, view.size.bytes + size.bytes};
   }

@@ -15,12 +15,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/reads/read_bound.h"
 #include "server/partition/reads/scan_page.h"
 #include "server/storage/index_reader.h"
 #include "server/storage/store.h"
@@ -42,6 +44,9 @@ struct ScanSource {
 
   // Nothing is read, but the partition's state is opened. All sources of a read agree in this.
   bool opens = false;
+
+  // If all sources have a bound, the read sets ScanPage::is_atomic. REQUIRES: `heeds_locks`.
+  std::optional<ReadBound> bound = {};
 };
 
 // Lets a read end its page early once is_late() returns true. So that each page makes progress, the
@@ -79,6 +84,7 @@ struct IndexView {
     PartitionId id;
     storage::Generation generation = 0;
     UnixMillis time = 0;
+    std::optional<ReadBound> bound = {};
   };
 
   [[nodiscard]] static StatusOr<IndexView> Open(const storage::Store& store, const ScanQuery& query,

@@ -108,11 +108,13 @@ bool Read(const peer_pb::ScanBatch& in, node::ScanBatch& out) {
     if (!part) return false;
     out.pages.push_back({page.id(), std::move(part->query), FromMilliseconds(page.remaining_ms())});
   }
+  out.bounds.assign(in.bounds().begin(), in.bounds().end());
   return ReadCommits(in, out.commits) && !out.commits.empty();
 }
 
 void Write(node::ScanBatch in, peer_pb::ScanBatch& out) {
   WriteCommits(in.commits, out);
+  out.mutable_bounds()->Add(in.bounds.begin(), in.bounds.end());
   for (node::ScanBatch::Page& page : in.pages) {
     peer_pb::ScanBatch::Page& written = *out.add_pages();
     written.set_id(page.id);

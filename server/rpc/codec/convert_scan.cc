@@ -106,7 +106,8 @@ Asked FromProto(pb::ScanRequest& in) {
                             .stale = in.consistency() == pb::CONSISTENCY_STALE,
                             .accepts_parts = in.accepts_parts(),
                             .snapshot_token = std::move(*in.mutable_snapshot()),
-                            .wants_stamp = in.want_stamp()};
+                            .wants_stamp = in.want_stamp(),
+                            .atomic = in.atomic()};
   if (in.has_partition()) request.partition = PartitionId{in.partition()};
   return AskedScan(node::MakeScan(request));
 }
@@ -117,6 +118,7 @@ void ToProto(node::Answer answer, pb::ScanResponse& out) {
   out.set_count(page.count + page.entries.size());
   out.set_reverse(page.direction == Direction::kReverse);
   out.set_of_snapshot(page.is_of_snapshot);
+  out.set_atomic(page.is_atomic);
   if (!page.stamp.empty()) out.set_stamp(std::move(page.stamp));
   out.set_next(std::move(page.next));
 }
@@ -166,6 +168,7 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                                 .direction = DirectionFromProto(in.reverse())},
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
+  part.bounds.assign(in.bounds().begin(), in.bounds().end());
   if (!ReadViewAndSubject(in, part.query)) return std::nullopt;
   return part;
 }
@@ -179,6 +182,7 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.set_reverse(in.query.direction == Direction::kReverse);
   out.set_stale(in.stale);
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
+  out.mutable_bounds()->Add(in.bounds.begin(), in.bounds.end());
   WriteViewAndSubject(in.query, out);
 }
 
@@ -186,7 +190,9 @@ node::ScanPage ReadScan(peer_pb::ScanPage& in) {
   node::ScanPage page{.count = in.count(),
                       .next = in.next(),
                       .index = in.index(),
-                      .has_transactions = in.has_transactions()};
+                      .has_transactions = in.has_transactions(),
+                      .is_atomic = in.atomic(),
+                      .applied = {in.applied().begin(), in.applied().end()}};
   page.entries.reserve(static_cast<size_t>(in.entries_size()));
   for (pb::ScanResponse::Entry& entry : *in.mutable_entries()) {
     page.entries.push_back({.key = std::move(*entry.mutable_key()),
@@ -212,6 +218,8 @@ void WriteScan(node::ScanPage in, peer_pb::ScanPage& out) {
   out.set_has_transactions(in.has_transactions);
   out.set_next(std::move(in.next));
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
+  out.set_atomic(in.is_atomic);
+  out.mutable_applied()->Add(in.applied.begin(), in.applied.end());
   if (!in.parts) return;
   if (in.parts->next) out.set_next_part(*in.parts->next);
   WriteParts(*std::move(in.parts), *out.mutable_parts());

@@ -43,6 +43,9 @@ Bankers::Bankers(const Surroundings& around, TransactionCalls::Machines& machine
   }
   habits_.insert(habits_.end(), 4, &Bankers::WritePass);
   habits_.insert(habits_.end(), 4, &Bankers::Browse);
+  if (!around.swarm.reads_atomic_pages) return;
+  habits_.insert(habits_.end(), 8, &Bankers::ReadAtomicPage);
+  habits_.insert(habits_.end(), size_t{2} << (2 * random_.Below(3)), &Bankers::ReadBesideWriters);
 }
 
 void Bankers::Start() {
@@ -197,6 +200,14 @@ void Bankers::Browse(const Then& then) {
   snapshots_.Browse(ranges, then);
 }
 
+void Bankers::ReadAtomicPage(const Then& then) {
+  pages_.Read(DrawPrefix(), then);
+}
+
+void Bankers::ReadBesideWriters(const Then& then) {
+  pages_.ReadBesideWriters(then);
+}
+
 // Only its Marks matter here. The Transactors read cuts.
 void Bankers::TakeCut(const Then& then) {
   calls_.Call(node::Cut{}, [then](const node::Result& /*result*/) { then(true); });
@@ -207,15 +218,18 @@ void Bankers::Scan(const std::string& prefix, const Then& failed, const Use& use
   ScanOn({.prefix = prefix,
           .limit = static_cast<uint32_t>(limit),
           .direction = random_.Below(2) == 0 ? Direction::kForward : Direction::kReverse,
-          .wants_stamp = true},
+          .wants_stamp = true,
+          .atomic = around_.swarm.reads_atomic_pages && random_.Below(2) == 0},
          {}, failed, use);
 }
 
 void Bankers::ScanOn(const node::ScanRequest& request, const Books& books, const Then& failed,
                      const Use& use) {
-  const auto on_answer = [this, request, books, failed, use](const node::Result& result) {
+  const Truth::Step began = around_.truth.step();
+  const auto on_answer = [this, request, began, books, failed, use](const node::Result& result) {
     const auto* page = std::get_if<node::ScanPage>(&result);
     if (page == nullptr || books.checks.size() == node::kMaxRanges) return failed(false);
+    if (request.atomic) pages_.Judge(request, began, *page);
     const KeyRange rest = std::get<node::Scan>(node::MakeScan(request)).query.range;
     Books more = books;
     more.checks.push_back(node::DecodeStamp(page->stamp).value());

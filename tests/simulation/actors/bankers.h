@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "tests/simulation/actors/atomic_page_readers.h"
 #include "tests/simulation/actors/snapshot_readers.h"
 #include "tests/simulation/actors/transaction_calls.h"
 #include "tests/simulation/rules/range_checks.h"
@@ -36,8 +37,8 @@ class Bankers {
 
   [[nodiscard]] bool is_waiting() const { return calls_.is_waiting(); }
 
-  // The range checks and pages of snapshots that were judged.
-  [[nodiscard]] uint32_t done() const { return checked_ + snapshots_.pages(); }
+  // The range checks, atomic pages and pages of snapshots that were judged.
+  [[nodiscard]] uint32_t done() const { return checked_ + snapshots_.pages() + pages_.judged(); }
 
  private:
   using Then = TransactionCalls::Then;
@@ -61,6 +62,8 @@ class Bankers {
   void TransferBlindly(const Then& then);
   void WritePass(const Then& then);
   void Browse(const Then& then);
+  void ReadAtomicPage(const Then& then);
+  void ReadBesideWriters(const Then& then);
   void TakeCut(const Then& then);
   void Enlist(const std::string& branch, int client, const Then& then);
   void Rush();
@@ -83,6 +86,7 @@ class Bankers {
   Random random_;
   TransactionCalls calls_;
   SnapshotReaders snapshots_;
+  AtomicPageReaders pages_{around_, calls_, random_};
   std::vector<void (Bankers::*)(const Then&)> habits_;  // To draw from; each seed has its own.
   std::deque<RangeTransaction> transactions_;
   uint32_t answered_ = 0;

@@ -50,6 +50,16 @@ bool Moments::IsSettled(Step step, const KeyRange& range, const partition::Attem
   });
 }
 
+bool Moments::HasUnfinishedWrite(Step step, const KeyRange& range) const {
+  return std::ranges::any_of(locks_, [&](const Lock& lock) {
+    if (step < lock.from || step >= lock.until || !range.Contains(lock.key)) return false;
+    if (lock.until == ~Step{0}) return true;
+    const auto changes = keys_.find(lock.key);
+    if (changes == keys_.end()) return false;
+    return At(changes->second, lock.until).version != At(changes->second, step).version;
+  });
+}
+
 bool Moments::Fits(Step step, const Sight& sight, const Excuse& excuse) const {
   size_t known = 0;
   for (const auto& [key, changes] : keys_) {

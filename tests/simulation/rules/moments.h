@@ -43,6 +43,10 @@ class Moments {
   [[nodiscard]] bool IsSettled(Step step, const KeyRange& range,
                                const partition::Attempt& own = {}) const;
 
+  // Whether an intent that was open at `step` is still open, or has changed a key of `range` when
+  // it ended. A reader that takes no lock may overlook all other intents.
+  [[nodiscard]] bool HasUnfinishedWrite(Step step, const KeyRange& range) const;
+
   [[nodiscard]] bool Fits(Step step, const Sight& sight, const Excuse& excuse) const;
   [[nodiscard]] bool FitsCount(Step step, const KeyRange& range, uint64_t count,
                                const Excuse& excuse) const;

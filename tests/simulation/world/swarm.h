@@ -81,7 +81,8 @@ struct Swarm {
   bool scans_snapshots = false;    // Every scan reads a snapshot of a partition.
   bool watches = false;
   bool transacts = false;
-  uint32_t bank_operations = 0;  // See Bankers. With any, some watches are atomic.
+  uint32_t bank_operations = 0;     // See Bankers. With any, some watches are atomic.
+  bool reads_atomic_pages = false;  // The Bankers do that too. See AtomicPageReaders.
   bool has_parts = false;
   bool stages_parts = false;     // Editors stage changes, and the Redis port also small commits.
   uint64_t draft_ms = 0;         // How long a draft lasts.
@@ -282,6 +283,11 @@ enum class Sabotage : uint8_t {
   kStampWithoutVersion,
   kHoldSkipsCatchUp,
   kDecideIgnoresMark,
+  kBoundIgnoresVersions,
+  kBoundIgnoresRemovals,
+  kBoundIgnoresExpiry,
+  kBoundIgnoresIntents,
+  kReaderNotesBounds,
   kUpdateIgnoresMoment,
 
   // Rules of server/topology/rules.h.

@@ -247,6 +247,25 @@ TEST_F(MixedShardsTest, FollowersServeStaleReadsAndKnowTheirAge) {
   EXPECT_EQ(Sum(&Counts::forwards), 0U);
 }
 
+TEST_F(MixedShardsTest, AnAtomicPageIsProvedForThePartitionsOfAllShardsInRoundsAndByOwners) {
+  Start({1, 2, 3, 2, 3});
+  const Scan scan = std::get<Scan>(MakeScan({.atomic = true}));
+  for (const char* value : {"by rounds", "by owners"}) {
+    for (const auto& [id, shards] : nodes_) {
+      WriteKeys(value);
+      const Answer answer = Call(id, CountOf(id) - 1, scan);
+      const auto& page = std::get<ScanPage>(answer.result);
+      EXPECT_TRUE(page.is_atomic && page.entries.size() == kKeys) << value;
+      const AtomicPageCounts tries = shards.back().node->CountsAt(now_).atomic_pages;
+      EXPECT_GT(tries.retries, 0U) << value;
+      EXPECT_EQ(tries.fallbacks, 0U) << value;
+    }
+    on_frame_ = [](Frame& frame) {
+      std::erase_if(frame.roll_calls, [](const RollCall& call) { return call.for_scans; });
+    };
+  }
+}
+
 TEST_F(MixedShardsTest, IdleNodesPauseTheirHeartbeatsAndKeepTheirOwners) {
   Start({1, 2, 3, 1, 2, 3, 1, 2, 3, 2});
   Pass(3s);

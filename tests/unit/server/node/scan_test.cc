@@ -281,6 +281,7 @@ TEST_F(ScanTest, TheOwnersServeIfABatchIsLostMalformedOrAheadOfItsReplicas) {
   using Spoil = void (*)(ScanBatch&);
   for (const Spoil spoil : {+[](ScanBatch& batch) { batch.pages.clear(); },
                             +[](ScanBatch& batch) { batch.pages[0].query.view = HeldSnapshot(); },
+                            +[](ScanBatch& batch) { batch.bounds.resize(1000); },
                             +[](ScanBatch& batch) { batch.commits.push_back(batch.commits[0]); },
                             +[](ScanBatch& batch) { batch.commits[0].index += 1000; }}) {
     world_.Pass(1s);  // Rounds have resumed.

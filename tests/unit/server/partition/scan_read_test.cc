@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "server/storage/recent_changes.h"
 #include "server/storage/write_back.h"
 #include "tests/support/storage/memory_store.h"
 
@@ -58,6 +59,26 @@ TEST_F(ScanReadTest, APageHasTheSmallestKeysThatFitAndOneAtLeast) {
   EXPECT_EQ(Page(), "ab|c");
   query_.max_bytes = 1;
   EXPECT_EQ(Page(), "a|b");
+}
+
+TEST_F(ScanReadTest, APageIsAtomicIfNothingBeforeItsCursorHasChangedSinceTheBounds) {
+  storage::RecentChanges changes;
+  changes.Open(4, 90);
+  changes.Note(5, 100, {});
+  EXPECT_FALSE(Read().page.is_atomic) << "there are no bounds";
+  const auto is_atomic = [&](Index bound_of_second, uint32_t limit) {
+    sources_[0].bound = ReadBound(5, &changes);
+    sources_[1].bound = ReadBound(bound_of_second, &changes);
+    query_.limit = limit;
+    return Read().page.is_atomic;
+  };
+  for (const bool is_indexed : {true, false}) {
+    if (!is_indexed) store_.SetUnindexed({PartitionId{0}, PartitionId{1}});
+    EXPECT_TRUE(is_atomic(5, 7));
+    EXPECT_TRUE(is_atomic(4, 2)) << "the newer key c is beyond the page";
+    EXPECT_FALSE(is_atomic(4, 3));
+    EXPECT_FALSE(is_atomic(6, 7)) << "the state is older than the bound";
+  }
 }
 
 TEST_F(ScanReadTest, AReversePageHasTheLargestKeysAndEndsJustAboveTheNext) {

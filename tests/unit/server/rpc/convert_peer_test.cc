@@ -143,7 +143,7 @@ TEST(ConvertPeerTest, VouchersAndRollCallsComeBackAsTheyWere) {
 TEST(ConvertPeerTest, AScanBatchComesBackAsItWasAndNeedsAPartition) {
   node::Frame frame = SomeFrame();
   const node::ScanQuery query{.range = {"a", "b"}, .limit = 5, .direction = Direction::kReverse};
-  frame.scan_batches = {{{{PartitionId{1}, 2, 3}}, {{4, query, std::chrono::seconds(1)}}}};
+  frame.scan_batches = {{{{PartitionId{1}, 2, 3}}, {{4, query, std::chrono::seconds(1)}}, {5}}};
   EXPECT_EQ(FromProto(ToProto(frame)).value().scan_batches, frame.scan_batches);
   frame.scan_batches[0].commits.clear();
   EXPECT_FALSE(FromProto(ToProto(frame)));

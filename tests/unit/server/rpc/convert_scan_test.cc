@@ -26,6 +26,17 @@ TEST(ConvertScanTest, TheDirectionIsTakenFromTheRequestAndNamedInTheResponse) {
   EXPECT_TRUE(response.reverse());
 }
 
+TEST(ConvertScanTest, AnAtomicPageIsAskedForAndConfirmed) {
+  pb::ScanRequest request;
+  request.set_atomic(true);
+  EXPECT_TRUE(std::get<node::Scan>(std::get<node::Operation>(FromProto(request))).atomic);
+  node::Answer answer;
+  answer.result = node::ScanPage{.is_atomic = true};
+  pb::ScanResponse response;
+  ToProto(answer, response);
+  EXPECT_TRUE(response.atomic());
+}
+
 TEST(ConvertScanTest, ChoicesOfLaterVersionsAreRefused) {
   pb::ScanRequest request;
   request.set_want(static_cast<pb::ScanRequest::Want>(9));
@@ -37,8 +48,11 @@ TEST(ConvertScanTest, ChoicesOfLaterVersionsAreRefused) {
 TEST(ConvertScanTest, PartsAndPagesCrossALinkUnchanged) {
   const node::ScanPart part{{{kBytes, "z"}, 3, 4, node::ScanWant::kHeads, Direction::kReverse},
                             true,
-                            {PartitionId{1}, PartitionId{5}}};
-  const node::ScanPage page{{{kBytes, kBytes, kHuge, 3, 4, 5}, {"k"}}, 6, kBytes, part.partitions};
+                            {PartitionId{1}, PartitionId{5}},
+                            {7, kHuge}};
+  node::ScanPage page{{{kBytes, kBytes, kHuge, 3, 4, 5}, {"k"}}, 6, kBytes, part.partitions};
+  page.is_atomic = true;
+  page.applied = {8, kHuge};
   node::Frame frame;
   frame.envelope = SomeEnvelope();
   frame.forwards.emplace_back().operation = part;

@@ -15,6 +15,8 @@ namespace kvd::node {
 
 class Ranging : public Transacting {
  protected:
+  explicit Ranging(const World::Options& options = {}) : Transacting(options) {}
+
   // The `n`th key with the prefix whose partition that node serves.
   [[nodiscard]] std::string KeyAt(NodeId node, const std::string& prefix, int n = 0) const {
     for (int i = 0;; ++i) {
