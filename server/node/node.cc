@@ -284,6 +284,8 @@ void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant 
   parts.damage.Note(read.status());
   RangeHolds& holds = parts.transactions.range_holds();
   if (holds.IsReading(ticket)) return holds.OnScanned(ticket, std::move(read));
+  KeptReads& kept_reads = parts.transactions.kept_reads();
+  if (kept_reads.IsReading(ticket)) return kept_reads.OnScanned(ticket, std::move(read));
   parts.scans.OnScanned(ticket, std::move(read));
 }
 

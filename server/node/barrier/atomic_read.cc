@@ -19,9 +19,6 @@
 namespace kvd::node {
 namespace {
 
-// How much the partitions of a read may send together, before it is known whether its values fit.
-constexpr uint64_t kMaxGatheredBytes = uint64_t{4} * kMaxReadBytes;
-
 Refusal TooMuchToRead(uint64_t bytes) {
   return {
       .reason = Reason::kValueTooLarge,
@@ -39,17 +36,17 @@ KeyWrite ItemToHold(const AtomicRead& read, size_t i) {
 
 class AtomicReadPurpose final : public ReadBarrier::Purpose {
  public:
-  AtomicReadPurpose(const ShardParts& shard, Ticket ticket) : shard_(shard), ticket_(ticket) {
+  AtomicReadPurpose(const ShardParts& shard, PieceReader& pieces, Ticket ticket)
+      : shard_(shard), pieces_(pieces), ticket_(ticket) {
     const AtomicRead& asked = read();
     age_ = asked.reservation.stamp != 0 ? asked.reservation : shard.locks.NewAge();
     const KeyPlacement placement = shard.context.topology->key_placement();
     for (size_t i = 0; i < asked.keys.size(); ++i) {
       shares_[placement.PartitionOf(asked.keys[i])].positions.push_back(i);
     }
-    const auto max_bytes = std::min<uint64_t>(kMaxGatheredBytes / shares_.size(), kMaxReadBytes);
     for (auto& [partition, share] : shares_) {
       partitions_.push_back(partition);
-      share.max_bytes = static_cast<uint32_t>(max_bytes);
+      share.max_bytes = BytesForEachOf(shares_.size());
     }
   }
 
@@ -116,7 +113,10 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
     shard_.router.Finish(ticket_, std::move(answer));
   }
 
-  void OnFailed(Refusal refusal) override { shard_.router.Finish(ticket_, std::move(refusal)); }
+  void OnFailed(Refusal refusal) override {
+    if (bytes_ > kMaxReadBytes && pieces_.MayAnswer(read())) return pieces_.ServeFirst(ticket_);
+    shard_.router.Finish(ticket_, std::move(refusal));
+  }
 
  private:
   // One partition's share of the read.
@@ -132,6 +132,7 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
   }
 
   const ShardParts& shard_;
+  PieceReader& pieces_;
   const Ticket ticket_;
   Age age_;
   std::vector<PartitionId> partitions_;
@@ -142,8 +143,10 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
 
 }  // namespace
 
-void AtomicReader::Execute(Ticket ticket, Request& /*request*/) {
-  barrier_.StartForClient(ticket, std::make_unique<AtomicReadPurpose>(shard_, ticket));
+void AtomicReader::Execute(Ticket ticket, Request& request) {
+  if (!std::get<AtomicRead>(request.operation).snapshot.empty())
+    return pieces_.ServeNext(ticket, request);
+  barrier_.StartForClient(ticket, std::make_unique<AtomicReadPurpose>(shard_, pieces_, ticket));
 }
 
 }  // namespace kvd::node

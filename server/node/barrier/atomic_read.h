@@ -1,9 +1,10 @@
 // Serves a client's atomic read of named keys. A ReadBarrier locks the keys, and each owner returns
-// its values with the lock.
+// its values with the lock. If they do not fit one response, a PieceReader may take over.
 //
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include "server/node/barrier/piece_reader.h"
 #include "server/node/barrier/read_barrier.h"
 #include "server/node/requests/executor.h"
 #include "server/node/requests/shard_parts.h"
@@ -19,6 +20,7 @@ class AtomicReader final : public Executor {
  private:
   const ShardParts& shard_;
   ReadBarrier& barrier_;
+  PieceReader pieces_{shard_, barrier_};
 };
 
 }  // namespace kvd::node

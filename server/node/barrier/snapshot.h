@@ -14,7 +14,7 @@
 
 namespace kvd::node {
 
-class SnapshotPurpose final : public RangePurpose {
+class SnapshotPurpose : public RangePurpose {
  public:
   // The id under which the owners keep their states. The caller must have it released.
   using Outcome = std::variant<uint64_t, Refusal>;

@@ -64,6 +64,9 @@ struct ReplyEncoder {
     held.grant = granted.grant;
     return held;
   }
+  Result operator()(KeptValues&& kept) const {
+    return Held{.values = std::move(kept.values), .owner = kept.owner};
+  }
   Result operator()(Unbroken) const { return Written{}; }
   Result operator()(Broken) const { return Absent{}; }
   Result operator()(Refusal&& refusal) const { return std::move(refusal); }
@@ -104,6 +107,10 @@ ErrandReply DecodeReply(const Errand::Step& step, Result result) {
   if (std::holds_alternative<partition::Prepare>(step)) return DecodeVote(std::move(result));
   if (auto* refusal = std::get_if<Refusal>(&result)) return std::move(*refusal);
   if (std::holds_alternative<Ask>(step)) return DecodeStatus(result);
+  if (std::holds_alternative<ReadKept>(step)) {
+    Held& held = std::get<Held>(result);
+    return KeptValues{std::move(held.values), held.owner};
+  }
   if (auto* held = std::get_if<Held>(&result))
     return LockGranted{held->grant, DecodeGrant(step, *held)};
   if (std::holds_alternative<Absent>(result)) return Broken{};

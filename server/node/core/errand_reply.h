@@ -6,6 +6,7 @@
 //   Ask              TxnStatus
 //   Hold, Mark       LockGranted or Broken. Likewise RangeHold
 //   Release, Resume  Unbroken or Broken
+//   ReadKept         KeptValues
 //
 // Between nodes a reply travels as the Result of a write, and does not name its step. Only the
 // sender of the errand can therefore decode it.
@@ -75,12 +76,18 @@ struct LockGranted {
   Reply reply = {};
 };
 
+// The values of the first keys of a ReadKept, which may be none. An absent key has version 0.
+struct KeptValues {
+  std::vector<Found> values = {};
+  NodeId owner = {};
+};
+
 // Whether a hold or a pause has lasted, under an owner that a majority has confirmed.
 struct Unbroken {};
 struct Broken {};
 
 using ErrandReply = std::variant<Prepared, Mismatch, Impossible, Finished, TxnStatus, LockGranted,
-                                 Unbroken, Broken, Refusal>;
+                                 Unbroken, Broken, KeptValues, Refusal>;
 
 [[nodiscard]] Result EncodeReply(ErrandReply reply);
 

@@ -65,6 +65,9 @@ struct FitsTo {
       if (held == nullptr) return is_absent;
       return hold->purpose != HoldPurpose::kCheck || held->digests.size() == hold->ranges.size();
     }
+    if (std::holds_alternative<ReadKept>(errand.step)) {
+      return held != nullptr && held->values.size() <= errand.items.writes.size();
+    }
     if (std::holds_alternative<partition::Mark>(errand.step)) return held != nullptr || is_absent;
     if (std::holds_alternative<Written>(result)) return true;
     if (std::holds_alternative<partition::Finish>(errand.step)) return false;

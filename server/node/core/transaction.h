@@ -4,6 +4,7 @@
 // Pure values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -22,15 +23,21 @@ namespace kvd::node {
 using partition::Age;
 using partition::Attempt;
 
-// The most items of a batch or a transaction, and the most keys of an atomic read.
+// The most items of a batch or a transaction, and the most keys of a read that reserves.
 inline constexpr size_t kMaxItems = 1000;
 
-// The same for the Redis port. It leaves room for keys of the port's own
-// beside the 16,000 of a command.
+// The same for the Redis port, and the most keys of any other atomic read. It leaves room for keys
+// of the port's own beside the 16,000 of a command.
 inline constexpr size_t kMaxPortItems = 16'384;
 
-// The most bytes of values that an atomic read returns.
+// The most bytes of values that an atomic read returns at a time.
 inline constexpr uint32_t kMaxReadBytes = uint32_t{4} << 20U;
+
+// How much the partitions of a read may send together, before it is known whether its values fit.
+inline constexpr uint64_t kMaxGatheredBytes = uint64_t{4} * kMaxReadBytes;
+[[nodiscard]] constexpr uint32_t BytesForEachOf(size_t partitions) {
+  return static_cast<uint32_t>(std::min<uint64_t>(kMaxGatheredBytes / partitions, kMaxReadBytes));
+}
 
 // Metadata keys of refusals that nodes do not retry. Each has a partition as its value: the one
 // with the locked key, and the one of a transaction that has no majority.
@@ -52,6 +59,8 @@ struct AtomicRead {
   std::vector<Version> cached = {};  // Empty, or for each key as in Get.
   bool accepts_parts = false;        // As in Get.
   bool is_firm = false;              // As in Hold. Only the Redis port sets it.
+  bool accepts_pieces = false;       // The answer may have values for only the first keys.
+  std::string snapshot = {};         // The token of an earlier piece, if this asks for the next.
 
   friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
 };
@@ -62,6 +71,7 @@ struct Values {
   std::vector<std::pair<PartitionId, std::string>> served = {};  // Of each, partition and owner.
   Age reservation = {};
   bool is_contended = false;  // The reservation has met other writers.
+  std::string snapshot = {};  // If further pieces follow, the token with which to ask for them.
 
   friend bool operator==(const Values&, const Values&) = default;
 };
@@ -148,22 +158,32 @@ struct Resume {
   friend bool operator==(const Resume&, const Resume&) = default;
 };
 
+// Reads the errand's keys from the state that the owner keeps for a snapshot.
+struct ReadKept {
+  uint64_t snapshot = 0;
+  uint32_t max_bytes = 0;  // The reply ends before the first value that would exceed this.
+
+  friend bool operator==(const ReadKept&, const ReadKept&) = default;
+};
+
 // A node's request to the owner of a partition. Each may be repeated, or arrive late.
 // errand_reply.h has the replies.
 struct Errand {
   using Step = std::variant<partition::Prepare, partition::Finish, Ask, Hold, Release,
-                            partition::Mark, Resume, RangeHold>;
+                            partition::Mark, Resume, RangeHold, ReadKept>;
 
   PartitionId partition;
   Step step;
-  // Of a Prepare. The keys of a Hold, as checks, with their cached versions as `if_version`.
+  // Of a Prepare. The keys of a Hold or a ReadKept, as checks. Those of a Hold have their cached
+  // versions as `if_version`.
   partition::Mutation items = {};
 
   friend bool operator==(const Errand&, const Errand&) = default;
 };
 
-// The form in which a LockGranted travels. It has the fields of every purpose, because the peer
-// protocol has one message for all of them. Only the codec in errand_reply.h interprets it.
+// The form in which a LockGranted or KeptValues travels. It has the fields of every purpose,
+// because the peer protocol has one message for all of them. Only the codec in errand_reply.h
+// interprets it.
 struct Held {
   Grant grant = {};
   std::vector<Found> values = {};

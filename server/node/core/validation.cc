@@ -108,6 +108,11 @@ size_t CountItems(const Operation& operation) {
   return read != nullptr ? read->keys.size() : WritesOf(operation).size();
 }
 
+size_t MaxItemsOf(const Operation& operation) {
+  const auto* read = std::get_if<AtomicRead>(&operation);
+  return read != nullptr && !read->reserves ? kMaxPortItems : kMaxItems;
+}
+
 Refusal WrongItemCount(const Operation& operation, size_t most) {
   const size_t count = CountItems(operation);
   if (const auto* command = std::get_if<Command>(&operation)) {
@@ -115,13 +120,15 @@ Refusal WrongItemCount(const Operation& operation, size_t most) {
                       fmt::format("a {} has 1 to {} items, this one has {}",
                                   command->is_transaction ? "transaction" : "batch", most, count));
   }
-  return BadRequest("keys",
-                    fmt::format("an atomic read has 1 to {} keys, this one has {}", most, count));
+  const bool reserves = std::get<AtomicRead>(operation).reserves;
+  return BadRequest("keys", fmt::format("an atomic read{} has 1 to {} keys, this one has {}",
+                                        reserves ? " that reserves" : "", most, count));
 }
 
 std::optional<Refusal> RefuseIfOnlyForPort(const Operation& operation) {
   if (const auto* get = std::get_if<Get>(&operation)) return RefuseIfMessage(get->key);
-  if (CountItems(operation) > kMaxItems) return WrongItemCount(operation, kMaxItems);
+  const size_t most = MaxItemsOf(operation);
+  if (CountItems(operation) > most) return WrongItemCount(operation, most);
   if (const auto* read = std::get_if<AtomicRead>(&operation)) {
     for (const std::string& key : read->keys) {
       if (auto refusal = RefuseIfMessage(key)) return refusal;

@@ -20,10 +20,13 @@ namespace kvd::node {
 // The number of keys of an atomic read, or of the writes of any other operation.
 [[nodiscard]] size_t CountItems(const Operation& operation);
 
+// How many items a client other than the Redis port may put into the operation.
+[[nodiscard]] size_t MaxItemsOf(const Operation& operation);
+
 // The refusal of a batch, a transaction or an atomic read that has no item, or more than `most`.
 [[nodiscard]] Refusal WrongItemCount(const Operation& operation, size_t most);
 
-// Refuses what only the Redis port may ask for: more than kMaxItems items, and messages.
+// Refuses what only the Redis port may ask for: more items than MaxItemsOf(), and messages.
 [[nodiscard]] std::optional<Refusal> RefuseIfOnlyForPort(const Operation& operation);
 [[nodiscard]] std::optional<Refusal> RefuseIfMessage(std::string_view key);
 

@@ -103,10 +103,10 @@ std::optional<Refusal> RefuseTotal(std::string_view field, std::string_view what
 }
 
 // The limits of the Redis port on a batch, a transaction or an atomic read. The gateway holds other
-// clients to kMaxItems, within which they reach none of these.
+// clients to MaxItemsOf().
 std::optional<Refusal> RefuseItems(const Operation& operation) {
   const size_t count = CountItems(operation);
-  if (count == 0) return WrongItemCount(operation, kMaxItems);
+  if (count == 0) return WrongItemCount(operation, MaxItemsOf(operation));
   if (count > kMaxPortItems) return WrongItemCount(operation, kMaxPortItems);
   uint64_t bytes = 0;
   if (const auto* read = std::get_if<AtomicRead>(&operation)) {
@@ -159,7 +159,8 @@ std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topolo
     return !item.key.empty() && topology.key_placement().PartitionOf(item.key) == errand.partition;
   };
   const auto* prepare = std::get_if<partition::Prepare>(&errand.step);
-  const bool has_items = prepare != nullptr || std::holds_alternative<Hold>(errand.step);
+  const bool has_items = prepare != nullptr || std::holds_alternative<Hold>(errand.step) ||
+                         std::holds_alternative<ReadKept>(errand.step);
   const PartitionId home = prepare != nullptr ? prepare->attempt.home : errand.partition;
   if (std::max(home, errand.partition).value < topology.partitions() &&
       items.size() <= kMaxPortItems && has_items != items.empty() &&

@@ -27,6 +27,7 @@ void TransactionService::Execute(Ticket ticket, Request& request) {
     return participant_.OnFinish(ticket, request);
   if (std::holds_alternative<Hold>(step)) return holds_.OnHold(ticket, request);
   if (std::holds_alternative<RangeHold>(step)) return range_holds_.OnHold(ticket, request);
+  if (std::holds_alternative<ReadKept>(step)) return kept_reads_.OnReadKept(ticket, request);
   if (std::holds_alternative<Release>(step)) return holds_.OnRelease(ticket, request);
   if (std::holds_alternative<partition::Mark>(step)) return pauses_.OnMark(ticket, request);
   pauses_.OnResume(ticket, request);

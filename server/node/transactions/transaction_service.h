@@ -7,6 +7,7 @@
 #include "server/node/barrier/atomic_read.h"
 #include "server/node/barrier/cut.h"
 #include "server/node/barrier/holds.h"
+#include "server/node/barrier/kept_reads.h"
 #include "server/node/barrier/pauses.h"
 #include "server/node/barrier/range_holds.h"
 #include "server/node/barrier/range_reader.h"
@@ -45,6 +46,7 @@ class TransactionService final : public Executor {
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
   [[nodiscard]] AtomicReader& reader() { return reader_; }
   [[nodiscard]] CutExecutor& cut_executor() { return cut_executor_; }
+  [[nodiscard]] KeptReads& kept_reads() { return kept_reads_; }
   [[nodiscard]] Holds& holds() { return holds_; }
   [[nodiscard]] RangeHolds& range_holds() { return range_holds_; }
   [[nodiscard]] ReadBarrier& barrier() { return barrier_; }
@@ -60,6 +62,7 @@ class TransactionService final : public Executor {
   Participant participant_{shard_, writes_};
   Finisher finisher_{shard_};
   Holds holds_{shard_};
+  KeptReads kept_reads_{shard_};
   Pauses pauses_{shard_};
   RangeHolds range_holds_{shard_};
   ReadBarrier barrier_{shard_};

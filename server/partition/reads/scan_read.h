@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "common/clock.h"
@@ -47,6 +48,9 @@ struct ScanSource {
 
   // If all sources have a bound, the read sets ScanPage::is_atomic. REQUIRES: `heeds_locks`.
   std::optional<ReadBound> bound = {};
+
+  // If there are any, only these keys are read from `cut`; see key_lookup.h.
+  std::vector<std::string> keys = {};
 };
 
 // Lets a read end its page early once is_late() returns true. So that each page makes progress, the

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/hash.h"
+#include "server/partition/reads/key_lookup.h"
 #include "server/partition/snapshot.h"
 
 namespace kvd::partition {
@@ -25,6 +26,9 @@ bool IsLookup(const ScanQuery& query) {
 StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const ScanSource> sources,
                                        const ScanPace& pace, Instant now, uint64_t round) {
   Advance(now);
+  if (!sources.empty() && !sources.front().keys.empty()) {
+    return LookUpKeys(store_, query, sources.front(), pace);
+  }
   if (round != 0) {
     if (!shared_ || shared_->round != round || !shared_->view.ServesOtherQueries()) {
       KVD_ASSIGN_OR_RETURN(IndexView view, IndexView::Open(store_, query, sources));

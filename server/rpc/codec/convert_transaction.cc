@@ -61,13 +61,18 @@ std::optional<node::Errand> ReadPrepare(PartitionId partition, ErrandProto::Prep
                       std::move(batch->mutation)};
 }
 
+partition::Mutation ReadKeys(google::protobuf::RepeatedPtrField<std::string>& keys) {
+  partition::Mutation items;
+  for (std::string& key : keys) {
+    items.writes.push_back({.key = std::move(key), .action = node::KeyWrite::Action::kCheck});
+  }
+  return items;
+}
+
 node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
   node::Errand errand{partition, node::Hold{ReadField(in.age()), in.omit_values(), in.max_bytes(),
                                             in.is_alone(), in.reserves(), in.is_firm()}};
-  for (std::string& key : *in.mutable_keys()) {
-    errand.items.writes.push_back(
-        {.key = std::move(key), .action = node::KeyWrite::Action::kCheck});
-  }
+  errand.items = ReadKeys(*in.mutable_keys());
   for (int i = 0; i < std::min(in.keys_size(), in.cached_versions_size()); ++i) {
     const Version cached = in.cached_versions(i);
     if (cached != 0) errand.items.writes[static_cast<size_t>(i)].if_version = cached;
@@ -142,6 +147,12 @@ struct StepWriter {
     }
     if (in.attempt.number != 0) WriteField(in.attempt, hold.mutable_attempt());
     hold.set_is_alone(in.is_alone);
+  }
+  void operator()(const node::ReadKept& in) const {
+    ErrandProto::ReadKept& read = *out.mutable_read_kept();
+    read.set_snapshot(in.snapshot);
+    read.set_max_bytes(in.max_bytes);
+    for (node::KeyWrite& item : items.writes) read.add_keys(std::move(item.key));
   }
   void operator()(const node::Release& in) const {
     out.mutable_release()->set_snapshot(in.snapshot);
@@ -260,7 +271,9 @@ Asked FromProto(pb::ReadRequest& in) {
                         .omit_values = in.omit_values(),
                         .reserves = in.reserve(),
                         .reservation = *reservation,
-                        .accepts_parts = in.accepts_parts()};
+                        .accepts_parts = in.accepts_parts(),
+                        .accepts_pieces = in.accepts_pieces(),
+                        .snapshot = std::move(*in.mutable_snapshot())};
   for (std::string& key : *in.mutable_keys()) read.keys.push_back(std::move(key));
   return read;
 }
@@ -285,9 +298,19 @@ void ToProto(node::Answer answer, pb::TransactResponse& out) {
 }
 
 void ToProto(node::Answer answer, pb::ReadResponse& out) {
-  auto& [values, served, reservation, is_contended] = std::get<node::Values>(answer.result);
+  auto& [values, served, reservation, is_contended, snapshot] =
+      std::get<node::Values>(answer.result);
   out.set_reservation(ReservationToken(reservation));
   out.set_contended(is_contended);
+  out.set_snapshot(std::move(snapshot));
+  // A response may have 1 MiB beside its values. Each key takes up to 48 bytes of that, and the
+  // name of its owner. The names are left out if they would not fit.
+  constexpr uint64_t kRoomBesideValues = uint64_t{1} << 20U;
+  uint64_t beside_values = 0;
+  for (const auto& [partition, owner] : served) beside_values += 48 + owner.size();
+  if (beside_values > kRoomBesideValues) {
+    for (auto& [partition, owner] : served) owner.clear();
+  }
   for (size_t i = 0; i < values.size(); ++i) {
     node::Answer one{node::Absent{}, served[i].first, std::move(served[i].second)};
     if (values[i].version != 0) one.result = std::move(values[i]);
@@ -342,6 +365,12 @@ std::optional<node::Errand> ReadErrand(PartitionId partition, ErrandProto& in) {
                                   in.release().keeps(), in.release().snapshot()});
     case ErrandProto::kRangeHold:
       return ReadRangeHold(partition, *in.mutable_range_hold());
+    case ErrandProto::kReadKept: {
+      ErrandProto::ReadKept& read = *in.mutable_read_kept();
+      if (read.max_bytes() > node::kMaxReadBytes) break;
+      return node::Errand{partition, node::ReadKept{read.snapshot(), read.max_bytes()},
+                          ReadKeys(*read.mutable_keys())};
+    }
     case ErrandProto::kMark:
       return errand(partition::Mark{in.mark()});
     case ErrandProto::kResume:

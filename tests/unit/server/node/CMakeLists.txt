@@ -18,7 +18,7 @@ kvd_test(node_test
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc
           transactions/increment_test.cc transactions/reservation_test.cc
-          transactions/parts_test.cc transactions/port_test.cc
+          transactions/parts_test.cc transactions/pieces_test.cc transactions/port_test.cc
           transactions/range_check_test.cc transactions/range_rules_test.cc
           transactions/snapshot_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

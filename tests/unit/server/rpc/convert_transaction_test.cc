@@ -22,11 +22,26 @@ TEST(ConvertTransactionTest, EveryErrandArrivesAsItWasSent) {
             partition::Mutation(std::vector{check})},
            {kTo, node::Hold{age, true, 100, true}, partition::Mutation(std::vector{check})},
            {kTo, node::Release{age, {10, 11}}},
+           {kTo, node::ReadKept{15, 16}, partition::Mutation(std::vector{check})},
            {kTo, partition::Mark{12}},
            {kTo, node::Resume{12, {13, 14}}}}) {
     peer_pb::Errand sent;
     WriteErrand(errand, sent);
     EXPECT_EQ(ReadErrand(kTo, sent), errand) << errand.step.index();
+  }
+}
+
+TEST(ConvertTransactionTest, TheLargestPieceOfAReadFitsAMessageWhateverTheNamesOfTheNodes) {
+  constexpr uint64_t kLatest = uint64_t{1} << 43U;
+  const node::Found found{std::string(node::kMaxReadBytes / node::kMaxPortItems, 'v'), UINT64_MAX,
+                          kLatest, kLatest, true};
+  for (const size_t name_bytes : {16U, 63U}) {
+    node::Values piece{.values = std::vector(node::kMaxPortItems, found), .snapshot = "token"};
+    piece.served.assign(node::kMaxPortItems, {PartitionId{16'383}, std::string(name_bytes, 'n')});
+    pb::ReadResponse response;
+    ToProto(node::Answer{std::move(piece), PartitionId{0}}, response);
+    EXPECT_EQ(response.snapshot(), "token");
+    EXPECT_LE(response.ByteSizeLong(), size_t{5} << 20U);
   }
 }
 

@@ -185,13 +185,16 @@ TEST_F(ForPortTest, TheKeysOfAReadFitAFrame) {
   EXPECT_THAT(Do(read), HasSubstr("the limit is 4 MiB"));
 }
 
-TEST_F(ForPortTest, OtherClientsGetAThousandKeysAndNoMessages) {
+TEST_F(ForPortTest, OtherClientsWriteOrReserveAThousandKeysAndGetNoMessages) {
   const auto why_not = [](const Operation& operation) {
     return RefuseIfOnlyForPort(operation).value_or(Refusal()).message;
   };
-  EXPECT_EQ(why_not(ReadOfMany(1000)), "");
+  EXPECT_EQ(why_not(ReadOfMany(kMaxPortItems)), "");
   EXPECT_EQ(why_not(Get{KeyInDatabase(1, "k")}), "");
-  EXPECT_EQ(why_not(ReadOfMany(1001)), "an atomic read has 1 to 1000 keys, this one has 1001");
+  AtomicRead reserving = ReadOfMany(1001);
+  reserving.reserves = true;
+  EXPECT_EQ(why_not(reserving),
+            "an atomic read that reserves has 1 to 1000 keys, this one has 1001");
   EXPECT_EQ(why_not(Command{.mutation = Mutation(std::vector(1001, Set(a_, "")))}),
             "a batch has 1 to 1000 items, this one has 1001");
   EXPECT_THAT(why_not(Get{message_}), HasSubstr("PUBLISH"));

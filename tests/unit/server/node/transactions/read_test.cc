@@ -142,7 +142,7 @@ TEST_F(AtomicReadTest, NoKeyTooManyAndAKeyTwiceAreRefused) {
   const auto outcome = [&](std::vector<std::string> keys) {
     return world_.InTime(world_.Call(kN3, AtomicRead{std::move(keys)}));
   };
-  EXPECT_THAT(outcome({}), HasSubstr("1 to 1000 keys, this one has 0"));
+  EXPECT_THAT(outcome({}), HasSubstr("1 to 16384 keys, this one has 0"));
   std::vector<std::string> many;
   while (many.size() <= kMaxPortItems) many.push_back(std::to_string(many.size()));
   EXPECT_THAT(outcome(many), HasSubstr("this one has 16385"));
