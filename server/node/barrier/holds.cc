@@ -199,7 +199,9 @@ std::vector<Ticket> Holds::HoldsOf(PartitionId partition, const Age& age) const 
 
 // Only the hold that gave the reply counts. A late copy of it may have seen a later state.
 Claim* Holds::FindReleased(PartitionId partition, const Release& release) const {
-  for (const Ticket hold : HoldsOf(partition, release.age)) {
+  std::vector<Ticket> newest_first = HoldsOf(partition, release.age);
+  std::ranges::reverse(newest_first);
+  for (const Ticket hold : newest_first) {
     if (release.grant == Grant{shard_.TermOf(partition), hold.value} ||
         partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant) ||
         partition::IsBroken(partition::RangeRule::kHoldFiles)) {
