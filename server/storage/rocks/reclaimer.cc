@@ -38,6 +38,15 @@ uint64_t BytesOfValues(const AppliedRecord& applied) {
          parts.count * (kOverhead + kPartKeyBytes);
 }
 
+// By how much `a` exceeds `b`, or 0.
+uint64_t Excess(uint64_t a, uint64_t b) {
+  return a - std::min(a, b);
+}
+
+Status SnapshotNeedsGarbage() {
+  return MakeStatus(StatusCode::kUnavailable, "a snapshot still needs the garbage");
+}
+
 }  // namespace
 
 Reclaimer::Reclaimer(Database& db, uint64_t busy_bytes)
@@ -53,7 +62,6 @@ Reclaimer::~Reclaimer() {
 }
 
 void Reclaimer::OnFlushed() {
-  flushed_sequence_ = db_.sequence();
   const uint64_t flushed = db_.flushed_bytes();
   const absl::MutexLock lock(&mu_);
   const uint64_t since = flushed - std::exchange(flushed_bytes_, flushed);
@@ -80,6 +88,8 @@ void Reclaimer::Run() {
       changed_ = is_busy;  // The other partitions wait for a quiet flush.
     }
     if (Reclaim(is_busy).ok()) {
+      pending_.clear();
+      pending_in_index_.reset();
       const absl::Duration pause = kPausePerPartition * static_cast<int64_t>(stays_.size());
       const absl::MutexLock lock(&mu_);
       mu_.AwaitWithTimeout(absl::Condition(&stopping_), std::min(pause, kTryAgainAfter));
@@ -96,10 +106,21 @@ void Reclaimer::Run() {
 
 Status Reclaimer::Reclaim(bool is_busy) {
   while (true) {
-    KVD_ASSIGN_OR_RETURN(const auto worst, WorstStretch());
-    if (!worst) return is_busy ? OkStatus() : ReclaimIndex();
-    KVD_RETURN_IF_ERROR(Merge(worst->from, worst->to));
-    KVD_ASSIGN_OR_RETURN(stays_[worst->partition], GarbageIn(*worst, BytesOnDisk()));
+    KVD_ASSIGN_OR_RETURN(std::vector<Stretch> stretches, WorthCompacting());
+    const size_t waiting = std::erase_if(stretches, [this](const Stretch& stretch) {
+      return db_.HasMomentBefore(pending_.at(stretch.partition).found.sequence);
+    });
+    if (stretches.empty()) {
+      if (!is_busy) KVD_RETURN_IF_ERROR(ReclaimIndex());
+      return waiting > 0 ? SnapshotNeedsGarbage() : OkStatus();
+    }
+    const Stretch& worst = *std::ranges::max_element(stretches, {}, &Stretch::garbage);
+    KVD_RETURN_IF_ERROR(db_.Merge(worst.from, worst.to));
+    // Snapshots may have kept the newer garbage, so it does not count as garbage that stays.
+    const uint64_t newer = worst.garbage - pending_.at(worst.partition).found.amount;
+    pending_.erase(worst.partition);
+    KVD_ASSIGN_OR_RETURN(const uint64_t left, GarbageIn(worst, BytesOnDisk()));
+    stays_[worst.partition] = Excess(left, newer);
     if (is_busy) return OkStatus();
   }
 }
@@ -113,14 +134,13 @@ Status Reclaimer::ReclaimIndex() {
     if (stretch.applied) keys += stretch.applied->size_estimate.total().keys;
   }
   if (deleted < keys / 3) return OkStatus();
-  KVD_RETURN_IF_ERROR(Merge(KeyIndexBound(""), EndOfKeyIndex()));
-  deleted_entries_ -= deleted;
+  const Found latest{.sequence = db_.sequence(), .amount = deleted};
+  if (!pending_in_index_ || !db_.HasMomentBefore(latest.sequence)) pending_in_index_ = latest;
+  if (db_.HasMomentBefore(pending_in_index_->sequence)) return SnapshotNeedsGarbage();
+  KVD_RETURN_IF_ERROR(db_.Merge(KeyIndexBound(""), EndOfKeyIndex()));
+  deleted_entries_ -= pending_in_index_->amount;
+  pending_in_index_.reset();
   return OkStatus();
-}
-
-Status Reclaimer::Merge(const std::string& from, const std::string& to) {
-  if (!db_.HasMomentBefore(flushed_sequence_)) return db_.Merge(from, to);
-  return MakeStatus(StatusCode::kUnavailable, "a snapshot still needs the garbage");
 }
 
 double Reclaimer::BytesOnDisk() const {
@@ -145,10 +165,12 @@ StatusOr<std::vector<Reclaimer::Stretch>> Reclaimer::Stretches() const {
   }
 }
 
-StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
+// Each of the returned stretches has an entry in `pending_`.
+StatusOr<std::vector<Reclaimer::Stretch>> Reclaimer::WorthCompacting() {
+  std::vector<Stretch> worth;
   // Estimating garbage reads from the files, so skip it for a small database.
   if (db_.BytesIn(AppliedKey(PartitionId{0}), EndOfPartition(kLastPartition)) < kWorthIt) {
-    return std::nullopt;
+    return worth;
   }
   KVD_ASSIGN_OR_RETURN(std::vector<Stretch> stretches, Stretches());
   const double bytes_on_disk = BytesOnDisk();
@@ -158,12 +180,38 @@ StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
     KVD_ASSIGN_OR_RETURN(const uint64_t found, GarbageIn(stretch, bytes_on_disk));
     uint64_t& stays = stays_[stretch.partition];
     stays = std::min(stays, found);
-    const uint64_t garbage = found - stays;
-    if (garbage > stretch.bytes / 4) stretch.garbage = garbage;
+    stretch.garbage = found - stays;
+    if (stretch.garbage <= stretch.bytes / 4) {
+      pending_.erase(stretch.partition);
+      continue;
+    }
+    UpdatePending(stretch, bytes_on_disk);
     total += stretch.garbage;
+    worth.push_back(std::move(stretch));
   }
-  if (total < kWorthIt) return std::nullopt;
-  return *std::ranges::max_element(stretches, {}, &Stretch::garbage);
+  if (total < kWorthIt) worth.clear();
+  return worth;
+}
+
+// Other compactions, such as that of a partition in the same file, may drop the garbage that was
+// found, while newer garbage takes its place. The wait then begins again for the newer garbage.
+void Reclaimer::UpdatePending(const Stretch& stretch, double bytes_on_disk) {
+  const uint64_t live_bytes = stretch.applied ? BytesOfValues(*stretch.applied) : 0;
+  Pending& pending = pending_[stretch.partition];
+  Found& found = pending.found;
+  // Compare only the garbage that existed at the previous search.
+  const auto deleted = static_cast<double>(Excess(pending.live_bytes, live_bytes));
+  const uint64_t left = Excess(stretch.garbage, static_cast<uint64_t>(deleted * bytes_on_disk));
+  // As long as snapshots see the garbage that was found, compactions can only drop newer garbage.
+  if (!db_.HasMomentBefore(found.sequence))
+    found.amount = Excess(found.amount, Excess(pending.garbage, left));
+  found.amount = std::min(found.amount, left);
+
+  const uint64_t sequence = db_.sequence();
+  if (found.amount <= stretch.bytes / 4 || !db_.HasMomentBefore(sequence))
+    found = {.sequence = sequence, .amount = stretch.garbage};
+  pending.garbage = stretch.garbage;
+  pending.live_bytes = live_bytes;
 }
 
 // `bytes_on_disk` is the compression ratio, from BytesOnDisk().
@@ -184,7 +232,7 @@ StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_
                        DataKey(stretch.partition, PartTableOf(generation), ""));
   }
   const uint64_t bytes = db_.BytesIn(stretch.from, stretch.to);
-  return bytes - std::min(bytes, used);
+  return Excess(bytes, used);
 }
 
 }  // namespace kvd::storage

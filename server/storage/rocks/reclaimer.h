@@ -5,9 +5,11 @@
 // live size (AppliedRecord). This is skipped if so much was written that RocksDB will compact soon
 // anyway. Only partitions that are more than a quarter garbage count, so freeing a byte rewrites at
 // most three others. While they hold more than a few MiB of garbage in all, the worst one is
-// compacted. Data that is mistaken for garbage is rewritten only once. Compactions wait for
-// snapshots that still see the garbage, such as those of a backup. The key index is compacted when
-// a quarter of its entries have been deleted.
+// compacted. Data that is mistaken for garbage is rewritten only once. The key index is compacted
+// when a quarter of its entries have been deleted.
+//
+// A compaction cannot drop what a snapshot still sees. It therefore waits for the snapshots that
+// were open when the garbage was found, but not for later ones, which may overlap without end.
 //
 // Owns: a thread, because a compaction takes as long as writing the data. Threading: thread-safe.
 #pragma once
@@ -73,13 +75,26 @@ class Reclaimer {
     uint64_t garbage = 0;  // The estimated part of `bytes` that is garbage.
   };
 
+  // Garbage that is worth a compaction. No snapshot that was taken at `sequence` or later sees it.
+  struct Found {
+    uint64_t sequence = 0;
+    uint64_t amount = 0;  // Bytes of a partition, or deleted entries of the key index.
+  };
+
+  // The garbage that was found in a partition, and the partition's sizes at the latest search.
+  struct Pending {
+    Found found;
+    uint64_t garbage = 0;  // This includes garbage that is newer than `found`.
+    uint64_t live_bytes = 0;
+  };
+
   void Run() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] Status Reclaim(bool is_busy);
   [[nodiscard]] Status ReclaimIndex();
-  [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
   [[nodiscard]] double BytesOnDisk() const;
   [[nodiscard]] StatusOr<std::vector<Stretch>> Stretches() const;
-  [[nodiscard]] StatusOr<std::optional<Stretch>> WorstStretch();
+  [[nodiscard]] StatusOr<std::vector<Stretch>> WorthCompacting();
+  void UpdatePending(const Stretch& stretch, double bytes_on_disk);
   [[nodiscard]] StatusOr<uint64_t> GarbageIn(const Stretch& stretch, double bytes_on_disk) const;
 
   Database& db_;
@@ -89,7 +104,10 @@ class Reclaimer {
   // are subtracted from later estimates. Used only by `thread_`.
   std::map<PartitionId, uint64_t> stays_;
 
-  std::atomic<uint64_t> flushed_sequence_ = 0;
+  // These last until Reclaim() succeeds, and are used only by `thread_`.
+  std::map<PartitionId, Pending> pending_;
+  std::optional<Found> pending_in_index_;
+
   std::atomic<uint64_t> deleted_entries_ = 0;  // Of the key index, since it was last compacted.
   std::atomic<uint64_t> removed_due_ = 0;      // Expiry index removals since the last flush.
   std::atomic<uint64_t> put_bytes_ = 0;        // Key and value bytes put since the last flush.

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -180,6 +182,103 @@ TEST_F(ReclaimTest, DeletesGoOnWhereThereIsNoRoomToMerge) {
   store_->SetFreeSpace(0);
   for (int i = 0; i < 60; ++i) Delete(kPartition, 0, 1);
   EXPECT_TRUE(store_->Scan(kPartition, 1, "", 1000).value().empty());
+}
+
+// RocksDB merges no files by itself here, however many there are. It still rewrites a file of the
+// lowest level when the snapshots that are older than that file have ended.
+class ReclaimBesideSnapshotsTest : public ReclaimTest {
+ protected:
+  ReclaimBesideSnapshotsTest() {
+    const Sizing sizing{.merge_after = 1000, .slow_after = 1000, .stop_after = 1000};
+    store_ = OpenRocksStore(dir_ / "calm", {.sizing = sizing, .on_fatal = {}}).value();
+  }
+
+  void TakeSnapshot() { snapshot_ = store_->OpenSnapshot(kPartition).value(); }
+
+  // Replaces `snapshot_` again and again, so that there is always one from before the latest flush.
+  // The pauses grow, which keeps the number of files small on a slow machine.
+  void OverlapSnapshotsUntil(const std::function<bool()>& is_done) {
+    for (int round = 1; !is_done(); ++round) {
+      ASSERT_LT(round, 150) << "the snapshots hold the compaction up";
+      TakeSnapshot();
+      Delete(kPartition, 0, 0);
+      std::this_thread::sleep_for(std::chrono::milliseconds(5 * round));
+    }
+  }
+
+  // Lets the reclaimer search a few times. A test must also pass if it has had no time for that.
+  void OfferSearches() {
+    for (int i = 0; i < 10; ++i) {
+      ASSERT_TRUE(store_->Flush().ok());
+      std::this_thread::sleep_for(std::chrono::milliseconds(30));
+    }
+  }
+
+  // Overwrites the values with empty ones, which makes garbage without any tombstone.
+  void Empty(int from, int to) {
+    StoreBatch batch;
+    for (int i = from; i < to; ++i) {
+      const std::string key = "key" + std::to_string(i);
+      records_[kPartition].size_estimate.Remove(key, kBytes);
+      records_[kPartition].size_estimate.Add(key, 0);
+      batch.Add(StoreBatch::Put{kPartition, 1, key, {.version = 2, .value = ""}});
+    }
+    batch.Add(StoreBatch::SetApplied{kPartition, records_[kPartition]});
+    ASSERT_TRUE(store_->Write(std::move(batch)).ok() && store_->Flush().ok());
+  }
+
+  [[nodiscard]] uint64_t KeysRewritten() const {
+    return store_->figures().compaction_written_bytes / kBytes;
+  }
+
+  std::unique_ptr<PartitionSnapshot> snapshot_;
+};
+
+TEST_F(ReclaimBesideSnapshotsTest, ACompactionWaitsOnlyForTheSnapshotsFromBeforeTheDeletion) {
+  Put(kPartition, 200);
+  TakeSnapshot();
+  Delete(kPartition, 0, 150);
+  OfferSearches();
+  EXPECT_EQ(KeysRewritten(), 0U);
+  OverlapSnapshotsUntil([this] { return KeysOnDisk() <= 60; });
+  EXPECT_EQ(ValuesIn(*snapshot_).size(), 50U);
+}
+
+TEST_F(ReclaimBesideSnapshotsTest, GarbageThatALaterSnapshotKeptInACompactionLeavesAfterIt) {
+  Put(kPartition, 300);
+  TakeSnapshot();
+  Empty(0, 130);
+  OfferSearches();
+  auto later = store_->OpenSnapshot(kPartition).value();
+  Empty(130, 260);
+  snapshot_.reset();
+  OfferSearches();
+  EXPECT_GE(KeysOnDisk(), 170U);
+  later.reset();
+  while (KeysOnDisk() > 50) OfferSearches();
+}
+
+TEST_F(ReclaimBesideSnapshotsTest, WhatCannotBeReclaimedIsStillTriedOnlyOnce) {
+  Put(kPartition, 200);
+  records_[kPartition].size_estimate = {};
+  OverlapSnapshotsUntil([this] { return KeysRewritten() >= 200; });
+  OverlapSnapshotsUntil([rounds = 0]() mutable { return ++rounds > 25; });
+  EXPECT_LT(KeysRewritten(), 700U) << "RocksDB may rewrite it once before and once after";
+}
+
+// The keys are too small for their partition to be worth a compaction.
+TEST_F(ReclaimBesideSnapshotsTest, TheKeyIndexIsCompactedToo) {
+  StoreBatch puts;
+  StoreBatch deletes;
+  for (int i = 0; i < 100'000; ++i) {
+    puts.Add(StoreBatch::Put{kPartition, 1, std::to_string(i), {.version = 1, .value = ""}});
+    deletes.Add(StoreBatch::Delete{kPartition, 1, std::to_string(i)});
+  }
+  ASSERT_TRUE(store_->Write(std::move(puts)).ok() && store_->Flush().ok());
+  const uint64_t bytes = store_->disk_bytes();
+  TakeSnapshot();
+  ASSERT_TRUE(store_->Write(std::move(deletes)).ok());
+  OverlapSnapshotsUntil([&] { return store_->disk_bytes() < bytes / 2; });
 }
 
 }  // namespace
