@@ -152,7 +152,8 @@ limits:
   max_key_bytes: 4KiB            # Longer keys are refused. The maximum is 4KiB.
   # max_value_bytes: 1MiB        # Larger values are refused. The maximum is 4MiB.
   max_inflight_bytes: 256MiB     # Requests in flight may take this much memory. Further ones are
-                                 # refused as OVERLOADED, with a time to wait.
+                                 # refused as OVERLOADED, with a time to wait. Snapshots of ranges
+                                 # may take half as much again.
   max_connections: 4096          # A node accepts this many connections of clients, and closes
                                  # further ones. One address may have 7/8 of them.
   max_watches: 20000             # A node serves this many watches, and refuses further ones as

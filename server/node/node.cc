@@ -249,7 +249,7 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   parts.replicas->SetSize(applied.partition, {.keys = applied.keys, .bytes = applied.bytes});
   const bool has_caught_up = parts.expiry.OnApplied(applied);
   parts.locks.OnApplied(applied.partition, applied.transactions);
-  for (const partition::CutState& cut : applied.cuts) parts.cuts.Keep(applied.partition, cut);
+  for (const partition::CutState& cut : applied.cuts) parts.cuts.KeepOfCut(applied.partition, cut);
   for (const auto& check : applied.checks) parts.checks.OnApplied(applied.partition, check);
   parts.writes.OnApplied(applied);
   if (applied.history) parts.replicas->SetHistory(applied.partition, applied.history);
@@ -427,6 +427,7 @@ void Node::SetSentinel(const SentinelReport& sentinel) {
 
 void Node::SetLimits(const RequestLimits& limits) {
   parts_->admission.SetLimits(limits);
+  parts_->cuts.SetLimits(limits);
 }
 
 void Node::StopAccepting() {

@@ -139,7 +139,7 @@ struct NodeParts {
   ReadBounds bounds{options.recent_changes};
   RequestTable table;
   LockTable locks{context, table, replicas, clocks};
-  KeptCuts cuts{context, outbox, peers};
+  KeptCuts cuts{options.limits, context, outbox, peers};
   Admission admission{options.limits, context, founding};
   RequestAnswers answers{context, effects, outbox, replicas, routes, admission};
   RequestRouter requests;

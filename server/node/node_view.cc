@@ -151,6 +151,7 @@ Counts Node::CountsAt(Instant now) const {
   parts.expiry.AddTo(counts);
   parts.scans.AddTo(counts);
   parts.atomic_pages.AddTo(counts);
+  parts.cuts.AddTo(counts);
   parts.watches.AddTo(counts);
   parts.transactions.AddTo(counts);
   return counts;

@@ -64,6 +64,17 @@ void AddGroups(MetricsPage& page, const node::Counts& counts) {
                     counts.groups.commits);
 }
 
+void AddRangeSnapshots(MetricsPage& page, const node::Counts& counts) {
+  page.AddGauge("kvd_node_snapshots",
+                "Snapshots of ranges that this node keeps, in the shard that has the most.",
+                counts.range_snapshots);
+  page.AddGauge("kvd_node_snapshot_bytes", "The estimated memory of the snapshots of ranges.",
+                counts.range_snapshot_bytes);
+  page.AddCounter("kvd_node_snapshots_displaced_total",
+                  "Times that a shard dropped its longest idle snapshot to make room for another.",
+                  counts.range_snapshots_displaced);
+}
+
 void AddWatches(MetricsPage& page, const node::Counts& counts) {
   page.AddGauge("kvd_node_watches", "Watches that clients have open at this node.", counts.watches);
   page.AddCounter("kvd_node_watch_events_total", "Events sent to watchers.", counts.watch_events);
@@ -112,6 +123,7 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
                     "Tries to read a page of a scan as one state without a lock.", tries,
                     {{"outcome", outcome}});
   }
+  AddRangeSnapshots(page, counts);
   AddWatches(page, counts);
   AddTransactions(page, counts);
   page.AddCounter("kvd_partition_duplicates_total",

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "common/check.h"
-#include "server/node/barrier/range_holds.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -172,8 +171,8 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
   Claim* claim = FindReleased(partition, release);
   const bool is_unbroken = claim != nullptr && IsIntact(*claim) &&
                            !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
-  const bool files = is_unbroken && snapshot != 0 && claim != nullptr && claim->opened;
-  const bool has_room = !files || shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
+  if (is_unbroken && snapshot != 0 && claim != nullptr && claim->opened)
+    shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
   const bool skips_confirmation = claim != nullptr && claim->kind == Claim::Kind::kRangeHold &&
                                   partition::IsBroken(partition::RangeRule::kReleaseUnconfirmed);
   if (!keeps) {
@@ -182,7 +181,6 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
     shard_.locks.Renew(*claim);
   }
   if (!is_unbroken) return shard_.Reply(ticket, Broken{});
-  if (!has_room) return shard_.Reply(ticket, TooManySnapshots(shard_.context));
   if (skips_confirmation) return shard_.Reply(ticket, Unbroken{});
   shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }

@@ -70,7 +70,7 @@ void PieceReader::ServeNext(Ticket ticket, Request& request) {
                    "the token is damaged, or belongs to another read or "
                    "cluster; send it with all keys that have no value yet, in their order"));
   }
-  shard_.cuts.OnRead(snapshot);
+  shard_.cuts.OnSnapshotRead(snapshot);
   if (shard_.router.Queue(ticket)) Gather(ticket, {.snapshot = snapshot});
 }
 

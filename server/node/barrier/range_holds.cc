@@ -1,9 +1,6 @@
 #include "server/node/barrier/range_holds.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -23,25 +20,12 @@ const RangeHold& RangeHoldOf(const Request& request) {
 
 }  // namespace
 
-Refusal TooManySnapshots(const Context& context) {
-  const std::string held = fmt::to_string(KeptCuts::kMaxSnapshots);
-  return {.reason = Reason::kOverloaded,
-          .message = fmt::format("{} keeps {} snapshots already; release each one that is read, or "
-                                 "wait a minute for those that were forgotten",
-                                 context.card.name, held),
-          .metadata = {{"node", context.card.name}, {kHeldSnapshots, held}},
-          .retry_after = std::chrono::milliseconds(100)};
-}
-
 // Any write moves the partition's time, so a hold cannot stop expiry. It only lets the keys expire
 // that were due when it arrived.
 void RangeHolds::OnHold(Ticket ticket, Request& request) {
   const PartitionId partition = request.partition;
   shard_.CheckReigns(partition);
   const RangeHold& hold = RangeHoldOf(request);
-  if (hold.purpose == HoldPurpose::kSnapshot && !shard_.cuts.HasRoomForSnapshot()) {
-    return shard_.Reply(ticket, TooManySnapshots(shard_.context));
-  }
   if (request.awaited_expiry == 0) request.awaited_expiry = shard_.expiry.Now(partition);
   if (shard_.expiry.IsBehind(partition, request.awaited_expiry) &&
       !IsBroken(RangeRule::kHoldSkipsCatchUp)) {
@@ -190,8 +174,7 @@ void RangeHolds::AnswerAlone(PartitionId partition, HoldPurpose purpose, Part pa
     name.Integers(context.self.value, context.incarnation.nonce, part.ticket.value);
     const uint64_t id = Hash64(name.bytes()) | 1U;
     granted.reply = StateOpened{id};
-    if (!shard_.cuts.KeepOfSnapshot(id, partition, std::move(part.opened)))
-      return shard_.Reply(part.ticket, TooManySnapshots(context));
+    shard_.cuts.KeepOfSnapshot(id, partition, std::move(part.opened));
   }
   shard_.gets.AnswerIfOwner(part.ticket, std::move(granted));
 }

@@ -17,8 +17,6 @@
 
 namespace kvd::node {
 
-[[nodiscard]] Refusal TooManySnapshots(const Context& context);
-
 class RangeHolds {
  public:
   explicit RangeHolds(const ShardParts& shard) : shard_(shard) {}

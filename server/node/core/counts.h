@@ -54,6 +54,12 @@ struct Counts {
   uint64_t scans_waiting = 0;  // Scans that are queued now.
   AtomicPageCounts atomic_pages = {};
 
+  // The snapshots of ranges in KeptCuts. One snapshot usually has states in every shard, so the
+  // node's number of snapshots is that of the shard with the most, and not the sum.
+  uint64_t range_snapshots = 0;
+  uint64_t range_snapshot_bytes = 0;
+  uint64_t range_snapshots_displaced = 0;
+
   uint64_t watches = 0;             // Watches of clients that are open now.
   uint64_t watch_events = 0;        // Events sent to them.
   uint64_t watch_restarts = 0;      // Those events that restart a range of keys.
@@ -82,6 +88,9 @@ inline void Merge(Counts& first, const Counts& other) {
   first.atomic_pages.accepted += other.atomic_pages.accepted;
   first.atomic_pages.retries += other.atomic_pages.retries;
   first.atomic_pages.fallbacks += other.atomic_pages.fallbacks;
+  first.range_snapshots = std::max(first.range_snapshots, other.range_snapshots);
+  first.range_snapshot_bytes += other.range_snapshot_bytes;
+  first.range_snapshots_displaced += other.range_snapshots_displaced;
   first.watches += other.watches;
   first.watch_events += other.watch_events;
   first.watch_restarts += other.watch_restarts;

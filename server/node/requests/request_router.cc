@@ -202,7 +202,7 @@ bool RequestRouter::PassesFence(Ticket ticket, const Request& request) {
 // If no other node can be asked, the executor reports the cut as lost.
 void RequestRouter::RoutePageOfCut(Ticket ticket, Request& request, Instant now) {
   const bool is_here =
-      !request.met_damage && cuts_.Find(request.partition, *request.cut()) != nullptr;
+      !request.met_damage && cuts_.FindOfCut(request.partition, *request.cut()) != nullptr;
   const auto way = is_here || request.is_forward() ? std::nullopt : routes_.FindWay(request);
   if (way) return SendForward(ticket, *way, now);
   executors_[request.operation.index()]->Execute(ticket, request);

@@ -35,8 +35,9 @@ Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
 
 Refusal SnapshotLost(PartitionId of, const std::string& self) {
   return RefusalOf(Reason::kNotFound, of,
-                   fmt::format("the snapshot is lost: it was released or has timed out, or {} has "
-                               "taken partition {} over; take a new one, and read from the start",
+                   fmt::format("the snapshot is lost: it was released, has timed out or was "
+                               "displaced by newer ones, or {} has taken partition {} over; take a "
+                               "new one, and read from the start",
                                self, of.value),
                    {{"node", self}});
 }
@@ -194,7 +195,7 @@ ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
     job.sources.push_back(
         request.cut() != nullptr
             ? partition::ScanSource{.partition = partition,
-                                    .cut = cuts_.Find(partition, *request.cut())}
+                                    .cut = cuts_.FindOfCut(partition, *request.cut())}
             : partition::ScanSource{partition, router_.AppliedOf(partition), heeds_locks});
   }
   if (asked.bounds.empty()) return job;

@@ -104,8 +104,8 @@ void ScanGatherer::StartWaiting() {
 void ScanGatherer::Start(ScanOrder order) {
   const ScanQuery& query = order.scan.query;
   const auto* snapshot = std::get_if<RangeSnapshot>(&query.view);
-  if (const auto* cut = std::get_if<BackupCut>(&query.view)) cuts_.OnRead(cut->id);
-  if (snapshot != nullptr) cuts_.OnRead(snapshot->id);
+  if (const auto* cut = std::get_if<BackupCut>(&query.view)) cuts_.OnCutRead(cut->id);
+  if (snapshot != nullptr) cuts_.OnSnapshotRead(snapshot->id);
   const auto only = OnlyPartitionOf(query, context_.topology->key_placement());
   if (!order.scan.partition) order.scan.partition = only;
   // The snapshot of a tag has no other partition.

@@ -8,7 +8,6 @@
 #include <variant>
 #include <vector>
 
-#include "server/node/replicas/kept_cuts.h"
 #include "tests/unit/server/node/transactions/ranging.h"
 
 namespace kvd::node {
@@ -21,7 +20,9 @@ using ::testing::StartsWith;
 
 class RangeSnapshotTest : public Ranging {
  protected:
-  RangeSnapshotTest() { ExpectWritten(Transact({Set(ra_, "a"), Set(rb_, "b")})); }
+  explicit RangeSnapshotTest(const World::Options& options = {}) : Ranging(options) {
+    ExpectWritten(Transact({Set(ra_, "a"), Set(rb_, "b")}));
+  }
 
   std::string ReleaseSnapshot(const SnapshotToken& token) {
     const RangeRead read{.ranges = {{token.ranges.front(), {}, token.cluster}},
@@ -174,28 +175,6 @@ TEST_F(RangeSnapshotTest, ItLastsAMinuteAfterItsLastPageAndTenMinutesAtMost) {
   EXPECT_THAT(ValuesIn(read), AllOf(StartsWith("NOT_FOUND"), HasSubstr("take a new one")));
 }
 
-TEST_F(RangeSnapshotTest, OneTooManyIsRefusedAndDisplacesNeitherASnapshotNorACut) {
-  const CallId cut = world_.Call(kN3, Cut{});
-  ASSERT_EQ(world_.InTime(cut), "cut");
-  std::vector<std::string> tokens;
-  while (tokens.size() < KeptCuts::kMaxSnapshots) tokens.push_back(TakeSnapshot());
-  for (const char* prefix : {"r/", "{t}"}) {
-    EXPECT_THAT(world_.InTime(AskForSnapshot({prefix})),
-                AllOf(StartsWith("OVERLOADED"), HasSubstr("keeps 64 snapshots")));
-  }
-  EXPECT_THAT(world_.OutcomeOf(world_.Put(kN3, ra_, "new")), StartsWith("written"));
-  EXPECT_EQ(Check({Unchanged()}), "ranges");
-  EXPECT_EQ(ValuesIn(tokens.front()), " a b");
-  const PartitionId partition = world_.PartitionOfKey(rb_);
-  const std::string of_cut = std::get<CutTokens>(world_.ResultOf(cut)).tokens.at(partition.value);
-  EXPECT_EQ(ValuesOf({.partition = partition, .backup = BackupQuery{}, .cut = of_cut}), " b");
-
-  (void)ReleaseSnapshot(DecodeSnapshotToken(tokens.back()).value());
-  (void)TakeSnapshot();
-  world_.Pass(61s);
-  for (size_t i = 0; i < KeptCuts::kMaxSnapshots; ++i) (void)TakeSnapshot();
-}
-
 TEST_F(RangeSnapshotTest, AnOwnerThatDiesBetweenTwoPagesLosesIt) {
   ScanRequest request{.prefix = "r/", .limit = 1, .snapshot_token = TakeSnapshot()};
   request.after = std::get<ScanPage>(ScanNow(request)).next;
@@ -208,6 +187,39 @@ TEST_F(RangeSnapshotTest, ANodeThatIsCutOffGivesNone) {
   world_.Isolate(kN1);
   EXPECT_THAT(world_.InTime(AskForSnapshot({"{" + a_ + "}"}, kN1)), StartsWith("NO_MAJORITY"));
   EXPECT_THAT(world_.InTime(AskForSnapshot({"r/"}, kN1)), StartsWith("NO_MAJORITY"));
+}
+
+// Each node has memory for about 160 snapshots.
+class CrowdedSnapshotsTest : public RangeSnapshotTest {
+ protected:
+  CrowdedSnapshotsTest() : RangeSnapshotTest({.limits = {.max_inflight_bytes = 1U << 20U}}) {}
+};
+
+TEST_F(CrowdedSnapshotsTest, AbandonedOnesRefuseNobodyAndDisplaceNeitherACutNorOneThatIsRead) {
+  const CallId cut = world_.Call(kN3, Cut{});
+  ASSERT_EQ(world_.InTime(cut), "cut");
+  const std::string read = TakeSnapshot();
+  const std::string abandoned = TakeSnapshot();
+  PutNow(ra_, "new");
+  const PartitionId of_rb = world_.PartitionOfKey(rb_);
+  for (int i = 0; i < 400; ++i) {
+    (void)TakeSnapshot();
+    world_.Pass(5ms);
+    // Like a backup, this reader asks for one partition at a time, so n1 serves none of its pages.
+    if (i % 10 != 0) continue;
+    ASSERT_EQ(ValuesOf({.prefix = "r/", .partition = of_rb, .snapshot_token = read}), " b") << i;
+  }
+  EXPECT_EQ(ValuesIn(read), " a b");
+  EXPECT_THAT(ValuesIn(abandoned), AllOf(StartsWith("NOT_FOUND"), HasSubstr("displaced")));
+  EXPECT_EQ(ValuesIn(TakeSnapshot()), " new b");
+  EXPECT_EQ(world_.InTime(AskForSnapshot({"{t}"})), "snapshot");
+  const std::string of_cut = std::get<CutTokens>(world_.ResultOf(cut)).tokens.at(of_rb.value);
+  EXPECT_EQ(ValuesOf({.partition = of_rb, .backup = BackupQuery{}, .cut = of_cut}), " b");
+
+  const Counts counts = world_.at(kN1).CountsAt(world_.now());
+  EXPECT_GT(counts.range_snapshots, 100U);
+  EXPECT_GT(counts.range_snapshots_displaced, 100U);
+  EXPECT_LE(counts.range_snapshot_bytes, 512U << 10U);
 }
 
 }  // namespace
