@@ -39,6 +39,7 @@ enum class Feature : uint32_t {
   kGrantsOnly = 11,      // In a cluster founded with it, a client without a rule has no rights.
   kPrefixBackups = 11,   // A backup may read its partitions from a snapshot of ranges.
   kReadsInPieces = 11,   // An atomic read may return its values in several responses.
+  kSnapshotMarks = 11,   // All replicas may keep the state of a snapshot, at a SnapshotMark.
   kPartsByDefault = 11,  // Keys may get parts by default, however old the cluster is.
   kAtomicPages = 11,     // All nodes can prove that their part of a page has not changed.
 };

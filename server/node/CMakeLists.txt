@@ -5,6 +5,7 @@ kvd_module(server/node
           barrier/range_check.cc barrier/range_holds.cc barrier/range_purpose.cc
           barrier/range_reader.cc barrier/read_barrier.cc barrier/snapshot.cc
           barrier/kept_reads.cc barrier/key_snapshot.cc barrier/piece_reader.cc
+          barrier/snapshot_marks.cc
           catch_up/log_retention.cc catch_up/log_sender.cc catch_up/snapshot_receiver.cc
           catch_up/snapshot_sender.cc catch_up/turns.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc

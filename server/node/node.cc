@@ -250,6 +250,7 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   const bool has_caught_up = parts.expiry.OnApplied(applied);
   parts.locks.OnApplied(applied.partition, applied.transactions);
   for (const partition::CutState& cut : applied.cuts) parts.cuts.KeepOfCut(applied.partition, cut);
+  for (const auto& state : applied.snapshots) parts.cuts.KeepIfWanted(applied.partition, state);
   for (const auto& check : applied.checks) parts.checks.OnApplied(applied.partition, check);
   parts.writes.OnApplied(applied);
   if (applied.history) parts.replicas->SetHistory(applied.partition, applied.history);

@@ -137,6 +137,7 @@ class Run {
     if (const auto* decide = command.phase_as<Decide>()) return Execute(*decide, command, outcome);
     if (const auto* forget = command.phase_as<Forget>()) phases_.Apply(forget->attempts);
     if (const auto* mark = command.phase_as<Mark>()) checkpoint_ = *mark;
+    if (const auto* mark = command.phase_as<SnapshotMark>()) checkpoint_ = *mark;
     if (const auto* check = command.phase_as<Check>()) checkpoint_ = *check;
     if (command.phase_as<AgeClients>() != nullptr) sessions_.Age(applied_.time);
     return OkStatus();

@@ -29,7 +29,7 @@
 namespace kvd::partition {
 
 // An entry at which each replica keeps its state.
-using Checkpoint = std::variant<Mark, Check>;
+using Checkpoint = std::variant<Mark, SnapshotMark, Check>;
 
 class Applier {
  public:
@@ -48,8 +48,8 @@ class Applier {
   // adds nothing, and the applier must not be used again. REQUIRES: `entries` follow the last
   // applied entry without a gap.
   //
-  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes or applied a Mark
-  // or a Check. Adds each change of a key to `events`, unless that is null.
+  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes or applied a
+  // Checkpoint. Adds each change of a key to `events`, unless that is null.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
                                                      const storage::Store& store,
                                                      storage::StoreBatch& batch,
@@ -80,7 +80,7 @@ class Applier {
   [[nodiscard]] const Transactions& transactions() const { return open_; }
   [[nodiscard]] const SharedHistory& history() const { return history_; }
 
-  // Of the last Apply(): its counts, whether it changed transactions(), and the Mark or Check that
+  // Of the last Apply(): its counts, whether it changed transactions(), and the Checkpoint that
   // ended it.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
   [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }

@@ -39,6 +39,7 @@ struct PhaseWriter {
   void operator()(const BeginReign& reign) const { out.U64(reign.nonce); }
   void operator()(const Check& check) const { out.U64(check.id); }
   void operator()(AgeClients /*step*/) const {}
+  void operator()(const SnapshotMark& mark) const { out.U64(mark.snapshot); }
 };
 
 Attempt TakeAttempt(ByteReader& in) {
@@ -101,6 +102,8 @@ std::optional<Phase> DecodePhase(ByteReader& in) {
       return Check{in.U64().value_or(0)};
     case 7:
       return AgeClients();
+    case 8:
+      return SnapshotMark{in.U64().value_or(0)};
     default:
       return std::nullopt;
   }

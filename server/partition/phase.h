@@ -1,5 +1,5 @@
 // The log entries of transactions, which are committed in two phases. server/node/transactions/
-// README.md explains the protocol. Mark, BeginReign, Check and AgeClients write no key either.
+// README.md explains the protocol. The entries from Mark on are not part of it, and write no key.
 //
 // Pure values.
 #pragma once
@@ -104,8 +104,17 @@ struct AgeClients {
   friend bool operator==(const AgeClients&, const AgeClients&) = default;
 };
 
+// Every replica keeps its state at this entry, as its part of the snapshot of ranges with this id.
+// Unlike a Mark, it pauses nothing, and no transaction has to heed it.
+struct SnapshotMark {
+  uint64_t snapshot = 0;
+
+  friend bool operator==(const SnapshotMark&, const SnapshotMark&) = default;
+};
+
 // The log stores the position of the alternative, so new ones go to the end.
-using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign, Check, AgeClients>;
+using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign, Check, AgeClients,
+                           SnapshotMark>;
 
 void EncodePhase(const Phase& phase, ByteWriter& out);
 

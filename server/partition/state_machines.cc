@@ -77,6 +77,8 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
       KVD_ASSIGN_OR_RETURN(auto snapshot, store.OpenSnapshot(done.partition));
       if (const auto* mark = std::get_if<Mark>(&*at)) {
         done.cuts.push_back({mark->cut, std::move(snapshot), applier.UnchangedSince()});
+      } else if (const auto* of_ranges = std::get_if<SnapshotMark>(&*at)) {
+        done.snapshots.push_back({of_ranges->snapshot, std::move(snapshot)});
       } else {
         done.checks.push_back({std::get<Check>(*at).id, std::move(snapshot)});
       }

@@ -47,6 +47,12 @@ struct CutState {
   std::optional<Index> unchanged_since = {};  // See Applier::UnchangedSince().
 };
 
+// A partition's part of a replicated snapshot of ranges: its state at a SnapshotMark.
+struct MarkedState {
+  uint64_t id = 0;
+  std::shared_ptr<const storage::PartitionSnapshot> snapshot;
+};
+
 // A partition's state at a Check.
 struct CheckedState {
   uint64_t id = 0;
@@ -71,6 +77,7 @@ struct Applied {
   SharedHistory history = {};            // The reigns afterwards; null if none began.
   std::vector<CutState> cuts = {};       // One for each Mark.
   std::vector<CheckedState> checks = {};
+  std::vector<MarkedState> snapshots = {};  // One for each SnapshotMark.
 
   // If not OK, the partition has halted, and all other fields but `partition` mean nothing.
   Status damage = {};

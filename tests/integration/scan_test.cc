@@ -114,6 +114,33 @@ class ScanClusterTest : public ::testing::Test {
   std::atomic<int> churned_ = 0;    // The scan does not run ahead of this.
 };
 
+TEST_F(ScanClusterTest, AReplicatedSnapshotIsReadToItsEndThroughTheCrashOfANode) {
+  constexpr int kKept = 3000;
+  ASSERT_NO_FATAL_FAILURE(WriteKeys(0, kKept, "", /*deletes=*/false));
+  v1::SnapshotRequest take;
+  take.add_ranges()->set_prefix("k");
+  take.set_replicated(true);
+  v1::SnapshotResponse taken;
+  ASSERT_TRUE(Insist([&](auto* context) { return n1_->Snapshot(context, take, &taken); }));
+  ASSERT_NO_FATAL_FAILURE(WriteKeys(0, kKept, "", /*deletes=*/true));
+  request_.set_prefix("k");
+  request_.set_limit(100);
+  request_.set_snapshot(taken.token());
+  churned_ = kKept;
+  ASSERT_NO_FATAL_FAILURE(CheckPagesUpTo(kKept / 3));
+  cluster_.Kill(2);
+  ASSERT_NO_FATAL_FAILURE(CheckPagesUpTo(2 * kKept / 3));
+  cluster_.Start(2);
+  ASSERT_TRUE(Eventually([&] { return cluster_.ClientOf(2).Get("k").ok(); }));
+  // The restarted node has to ask the others, which have other numbers of shards.
+  const auto n2 = StubAt(2);
+  while (!request_.after().empty()) {
+    const v1::ScanResponse page = NextPage(*n2, request_);
+    for (const auto& entry : page.entries()) ASSERT_EQ(entry.key(), Numbered(untouched_++));
+  }
+  EXPECT_EQ(untouched_, kKept);
+}
+
 TEST_F(ScanClusterTest, UntouchedKeysComeOnceAndInOrderThroughAKillAndAJoin) {
   for (int first = 0; first < kKeys; first += kKeysPerWrite) {
     ASSERT_NO_FATAL_FAILURE(WriteKeys(first, kKeysPerWrite, "", /*deletes=*/false));

@@ -13,14 +13,15 @@
 #include <vector>
 
 #include <deque>
+#include "server/node/barrier/snapshot_marks.h"
 #include "server/node/requests/shard_parts.h"
 
 namespace kvd::node {
 
 class Holds {
  public:
-  explicit Holds(const ShardParts& shard)
-      : shard_(shard), next_read_(shard.context.shard.NumberAbove(kFirstRead)) {}
+  Holds(const ShardParts& shard, SnapshotMarks& marks)
+      : shard_(shard), marks_(marks), next_read_(shard.context.shard.NumberAbove(kFirstRead)) {}
 
   // REQUIRES, for both: the request is such an errand, and this node reigns over its partition.
   void OnHold(Ticket ticket, Request& request);
@@ -58,6 +59,7 @@ class Holds {
   void Cancel(PartitionId partition, const Age& age);
 
   const ShardParts& shard_;
+  SnapshotMarks& marks_;
   std::map<Ticket, Reading> reading_;
   std::deque<Ticket> unread_;                          // Those of them with keys to ask for.
   std::map<Ticket, std::pair<Ticket, size_t>> reads_;  // Of each read, its hold and its key.

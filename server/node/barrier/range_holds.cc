@@ -43,14 +43,23 @@ void RangeHolds::OnTurn(Ticket ticket) {
   const Request& request = shard_.RequestOf(ticket);
   const PartitionId partition = request.partition;
   const RangeHold& hold = RangeHoldOf(request);
-  if (Claim* claim = shard_.locks.Find(partition, {hold.age, ticket})) {
+  Claim* claim = shard_.locks.Find(partition, {hold.age, ticket});
+  if (claim != nullptr) {
     shard_.locks.Renew(*claim);
     claim->kept_until = request.deadline;
   }
   Part part{ticket,
             {shard_.TermOf(partition), ticket.value},
             {shard_.router.AppliedOf(partition), shard_.expiry.TimeOf(partition)}};
-  if (hold.purpose == HoldPurpose::kMoment) return Answer(partition, std::move(part));
+  if (hold.replicated_as && claim != nullptr && shard_.Reigns(partition)) {
+    part.mark = marks_.Propose(partition, *hold.replicated_as);
+    if (!part.mark) {  // The partition is paused for a cut, or is being handed over.
+      shard_.locks.Remove(partition, {hold.age, ticket});
+      return shard_.router.Wait(ticket, shard_.context.now);
+    }
+  }
+  if (hold.purpose == HoldPurpose::kMoment || hold.replicated_as)
+    return Answer(partition, std::move(part));
   shard_.router.table().Move(ticket, Stage::kReading, shard_.context.now);
   auto reading = std::ranges::find_if(unread_, [&](const Reading& each) {
     return each.hold == hold && !each.parts.contains(partition);
@@ -139,7 +148,7 @@ void RangeHolds::SumUp(Reading& reading, const ScanPage& page) const {
 LockGranted RangeHolds::GrantOf(HoldPurpose purpose, Part& part) {
   if (purpose == HoldPurpose::kCheck) return {part.grant, RangesDigested{std::move(part.digests)}};
   if (purpose == HoldPurpose::kMoment) return {part.grant, part.applied};
-  return {part.grant, StateOpened{}};
+  return {part.grant, StateOpened{.mark = part.mark}};
 }
 
 void RangeHolds::Answer(PartitionId partition, Part part) {
@@ -158,6 +167,7 @@ void RangeHolds::Answer(PartitionId partition, Part part) {
   }
   claim->first_expiry = part.first_expiry;
   claim->opened = std::move(part.opened);
+  claim->mark = part.mark;
   shard_.locks.Renew(*claim);
   shard_.Reply(part.ticket, GrantOf(hold.purpose, part));
 }

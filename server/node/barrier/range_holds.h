@@ -1,6 +1,6 @@
 // An owner's part in holding ranges. A RangeHold is granted when no write of its ranges is in
-// flight, and keeps younger writers waiting. The owner then opens the partition's state, or sums up
-// its keys. Its Release is that of any hold, see holds.h.
+// flight, and keeps younger writers waiting. The owner then opens the partition's state, logs a
+// SnapshotMark, or sums up its keys. Its Release is that of any hold, see holds.h.
 //
 // The holds of one request that are granted together share their reads. So a check of a short range
 // takes one look at the key index, and not one seek in each partition.
@@ -11,15 +11,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
+#include "server/node/barrier/snapshot_marks.h"
 #include "server/node/requests/shard_parts.h"
 
 namespace kvd::node {
 
 class RangeHolds {
  public:
-  explicit RangeHolds(const ShardParts& shard) : shard_(shard) {}
+  RangeHolds(const ShardParts& shard, SnapshotMarks& marks) : shard_(shard), marks_(marks) {}
 
   // REQUIRES: the request is such an errand, and this node reigns over its partition.
   void OnHold(Ticket ticket, Request& request);
@@ -39,6 +41,7 @@ class RangeHolds {
     std::vector<RangeDigest> digests = {};
     UnixMillis first_expiry = 0;  // As in Claim.
     KeptCuts::State opened = {};
+    std::optional<Index> mark = {};
     bool is_lost = false;  // The replica was deleted during a read.
   };
   struct Reading {
@@ -57,6 +60,7 @@ class RangeHolds {
   void AnswerAlone(PartitionId partition, HoldPurpose purpose, Part part);
 
   const ShardParts& shard_;
+  SnapshotMarks& marks_;
   std::vector<Reading> unread_;
   std::map<Ticket, Reading> reading_;  // By the ticket of the first part.
 };

@@ -3,6 +3,8 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <vector>
+
 #include "server/node/barrier/read_barrier.h"
 #include "server/node/barrier/snapshot.h"
 #include "server/node/requests/executor.h"
@@ -18,7 +20,8 @@ class RangeReader final : public Executor {
 
  private:
   void TakeSnapshot(Ticket ticket, const RangeRead& read);
-  void OnSnapshot(Ticket ticket, const SnapshotPurpose::Outcome& outcome);
+  void OnSnapshot(Ticket ticket, const SnapshotPurpose::Outcome& outcome,
+                  std::vector<Index> marks = {});
   void Check(Ticket ticket, const RangeRead& read);
 
   const ShardParts& shard_;

@@ -33,6 +33,9 @@ class SnapshotPurpose : public RangePurpose {
   void OnConsistent() override;
   void OnFailed(Refusal refusal) override;
 
+ protected:
+  [[nodiscard]] std::optional<uint64_t> id() const { return id_; }
+
  private:
   const ShardParts& shard_;
   const std::optional<uint32_t> max_rounds_;

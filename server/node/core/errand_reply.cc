@@ -23,7 +23,9 @@ struct GrantEncoder {
   Held operator()(MarkApplied&& mark) const {
     return {.votes = std::move(mark.votes), .stamp = mark.fingerprint};
   }
-  Held operator()(StateOpened opened) const { return {.snapshot = opened.kept_as.value_or(0)}; }
+  Held operator()(StateOpened opened) const {
+    return {.index = opened.mark.value_or(0), .snapshot = opened.kept_as.value_or(0)};
+  }
   Held operator()(RangesDigested&& ranges) const { return {.digests = std::move(ranges.digests)}; }
   Held operator()(AppliedPosition applied) const {
     return {.index = applied.index, .time = applied.time};
@@ -40,6 +42,7 @@ LockGranted::Reply DecodeGrant(const Errand::Step& step, Held& held) {
   const HoldPurpose purpose = std::get<RangeHold>(step).purpose;
   if (purpose == HoldPurpose::kCheck) return RangesDigested{std::move(held.digests)};
   if (purpose == HoldPurpose::kMoment) return AppliedPosition{held.index, held.time};
+  if (std::get<RangeHold>(step).replicated_as) return StateOpened{.mark = held.index};
   return held.snapshot != 0 ? StateOpened{held.snapshot} : StateOpened{};
 }
 

@@ -55,6 +55,9 @@ struct MarkApplied {
 struct StateOpened {
   // If no Release follows, the owner already keeps the state, under this id.
   std::optional<uint64_t> kept_as = {};
+
+  // If the snapshot is replicated, the index of the SnapshotMark. It may not be committed yet.
+  std::optional<Index> mark = {};
 };
 
 // What an owner returns with the lock of a range check.

@@ -63,6 +63,7 @@ struct FitsTo {
     }
     if (const auto* hold = std::get_if<RangeHold>(&errand.step)) {
       if (held == nullptr) return is_absent;
+      if (hold->replicated_as) return held->index != 0;
       return hold->purpose != HoldPurpose::kCheck || held->digests.size() == hold->ranges.size();
     }
     if (std::holds_alternative<ReadKept>(errand.step)) {
@@ -144,10 +145,11 @@ uint64_t SizeOf(const Operation& operation) {
     return kOverheadPerKey + query.range.start.size() + query.range.end.size();
   };
   if (const auto* get = std::get_if<Get>(&operation)) return kOverheadPerKey + get->key.size();
-  if (const auto* scan = std::get_if<Scan>(&operation)) return of_query(scan->query);
+  if (const auto* scan = std::get_if<Scan>(&operation))
+    return of_query(scan->query) + sizeof(Index) * scan->marks.size();
   if (const auto* part = std::get_if<ScanPart>(&operation)) {
     return of_query(part->query) + sizeof(PartitionId) * part->partitions.size() +
-           sizeof(Index) * part->bounds.size();
+           sizeof(Index) * (part->bounds.size() + part->marks.size());
   }
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
     return kOverheadPerKey + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();

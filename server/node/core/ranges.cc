@@ -18,6 +18,11 @@ namespace {
 constexpr uint8_t kSnapshotFormat = 6;
 // Stamp: format u8 | cluster u64 | start | end | (partition, keys, version)... | checksum u32.
 constexpr uint8_t kStampFormat = 7;
+// The token of a replicated snapshot has count u32 | mark varint... between cluster and ranges.
+constexpr uint8_t kReplicatedSnapshotFormat = 8;
+
+// No cluster has more partitions. The limit keeps a forged token from taking much memory.
+constexpr uint32_t kMaxMarks = 16384;
 
 std::string WithChecksum(ByteWriter& out) {
   return out.U32(Checksum32(out.bytes())).Take();
@@ -59,17 +64,26 @@ uint64_t ClusterHash(const Uuid& cluster_id) {
 
 std::string EncodeSnapshotToken(const SnapshotToken& token) {
   ByteWriter out;
-  out.Integers(kSnapshotFormat, token.id, token.cluster);
+  const bool is_replicated = !token.marks.empty();
+  out.Integers(is_replicated ? kReplicatedSnapshotFormat : kSnapshotFormat, token.id,
+               token.cluster);
+  if (is_replicated) out.U32(static_cast<uint32_t>(token.marks.size()));
+  for (const Index mark : token.marks) WriteVarint(mark, out);
   for (const KeyRange& range : token.ranges) out.String(range.start).String(range.end);
   return WithChecksum(out);
 }
 
 std::optional<SnapshotToken> DecodeSnapshotToken(std::string_view bytes) {
-  ByteReader in = FieldsOf(bytes, kSnapshotFormat);
+  const bool is_replicated = ByteReader(bytes).U8() == kReplicatedSnapshotFormat;
+  ByteReader in = FieldsOf(bytes, is_replicated ? kReplicatedSnapshotFormat : kSnapshotFormat);
   SnapshotToken token{in.U64().value_or(0), in.U64().value_or(0)};
+  const uint32_t marks = is_replicated ? in.U32().value_or(0) : 0;
+  while (in.ok() && token.marks.size() < std::min(marks, kMaxMarks))
+    token.marks.push_back(ReadVarint(in));
   while (in.ok() && !in.exhausted() && token.ranges.size() < kMaxRanges)
     token.ranges.push_back(ReadRange(in));
   const bool is_sound = in.exhausted() && token.id != 0 && token.cluster != 0 &&
+                        token.marks.size() == marks && is_replicated == (marks != 0) &&
                         std::ranges::all_of(token.ranges, HasShortBounds);
   return is_sound ? std::optional(std::move(token)) : std::nullopt;
 }

@@ -40,6 +40,8 @@ struct RangeRead {
   HoldPurpose purpose = HoldPurpose::kSnapshot;
   std::vector<RangeCheck> ranges = {};  // A snapshot expects nothing of them.
   uint64_t release = 0;                 // Not 0: only drops this snapshot of the ranges.
+  std::optional<uint64_t> renew = {};   // If set, only keeps this snapshot from being idle.
+  bool is_replicated = false;           // All replicas are to keep the snapshot's states.
 
   friend bool operator==(const RangeRead&, const RangeRead&) = default;
 };
@@ -56,6 +58,10 @@ struct SnapshotToken {
   uint64_t id = 0;
   uint64_t cluster = 0;  // See ClusterHash().
   std::vector<KeyRange> ranges = {};
+
+  // Empty unless the snapshot is replicated. For each partition of the cluster, the index of its
+  // SnapshotMark, or 0 if the ranges have no key there.
+  std::vector<Index> marks = {};
 
   // Whether each key of `range` is in one of `ranges`.
   [[nodiscard]] bool Covers(KeyRange range) const;

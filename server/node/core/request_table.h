@@ -53,6 +53,14 @@ enum class Stage : uint8_t {
 };
 inline constexpr size_t kStages = static_cast<size_t>(Stage::kReading) + 1;
 
+// The search for a node that keeps a partition's state of a cut or of a snapshot of ranges.
+struct KeeperSearch {
+  std::vector<NodeId> asked = {};      // The nodes that have refused.
+  bool is_reported_lost = false;       // One of them has said that the state is lost or damaged.
+  bool is_one_behind = false;          // One of them has yet to apply the entry of the state.
+  std::optional<Refusal> damage = {};  // The refusal of one that has it, but cannot read it.
+};
+
 struct Request {
   std::variant<CallId, ForwardOrigin, LocalOrigin> origin;
   Operation operation;
@@ -73,7 +81,7 @@ struct Request {
   bool relayed = false;                      // The last forward went through a relay node.
   bool own_id = false;                       // This node, not the client, chose the request id.
   bool has_own_timeout = true;               // Otherwise its caller may give up at any time.
-  bool met_damage = false;                   // The local replica's part of a cut is unreadable.
+  bool met_damage = false;                   // The state that is kept here is unreadable.
   uint16_t probed = 0;                       // How many keys of a write were found readable.
   bool answered = false;                     // Timed out and answered; disk work is still pending.
   std::optional<Duration> stale_by = {};
@@ -95,6 +103,9 @@ struct Request {
     Result result;
   };
   std::shared_ptr<IfOwner> if_owner = {};
+
+  // If the request reads_kept_state(): what other nodes have said since the search began.
+  std::shared_ptr<KeeperSearch> search = {};
 
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Command>(operation); }
   [[nodiscard]] bool is_scan() const { return std::holds_alternative<Scan>(operation); }
@@ -121,6 +132,13 @@ struct Request {
   [[nodiscard]] const BackupCut* cut() const {
     const auto* part = std::get_if<ScanPart>(&operation);
     return part != nullptr ? std::get_if<BackupCut>(&part->query.view) : nullptr;
+  }
+
+  // Whether it is the part of a scan that any node with the right state in KeptCuts can serve.
+  [[nodiscard]] bool reads_kept_state() const {
+    const auto* part = std::get_if<ScanPart>(&operation);
+    return part != nullptr && (std::holds_alternative<BackupCut>(part->query.view) ||
+                               std::holds_alternative<RangeSnapshot>(part->query.view));
   }
 
   [[nodiscard]] bool is_stale_read() const {

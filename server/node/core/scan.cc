@@ -67,6 +67,7 @@ std::optional<Refusal> UseSnapshot(Scan& scan, std::string_view bytes) {
   }
   scan.query.view = RangeSnapshot{token->id};
   scan.cluster = token->cluster;
+  scan.marks = token->marks;
   return std::nullopt;
 }
 
@@ -156,6 +157,13 @@ bool Ascend(const std::vector<PartitionId>& partitions) {
 }
 
 }  // namespace
+
+std::optional<Index> ScanPart::MarkOf(PartitionId partition) const {
+  if (const auto* cut = std::get_if<BackupCut>(&query.view)) return cut->index;
+  if (marks.empty()) return std::nullopt;
+  const auto place = std::ranges::lower_bound(partitions, partition);
+  return marks.at(static_cast<size_t>(place - partitions.begin()));
+}
 
 uint64_t EntriesOf(const Scan& scan) {
   return std::max<uint64_t>(scan.query.limit, kLeastGatheredEntries);
@@ -263,6 +271,8 @@ std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cl
   }
   if (scan.cluster != 0 && scan.cluster != ClusterHash(cluster.cluster_id))
     return WrongSnapshotToken("snapshot");
+  if (!scan.marks.empty() && scan.marks.size() != cluster.partitions())
+    return WrongSnapshotToken("snapshot");
   if (scan.query.parts() != nullptr) {
     const PartitionId of_key = cluster.key_placement().PartitionOf(scan.query.range.start);
     if (scan.partition.value_or(of_key) != of_key) return WrongCutToken(of_key);
@@ -284,7 +294,10 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
       !query.range.empty() && (query.lists_keys() || query.direction == Direction::kForward);
   const bool can_be_proved = part.bounds.empty() || (part.bounds.size() == part.partitions.size() &&
                                                      query.is_of_latest() && !part.stale);
-  if (has_partitions && can_be_proved && is_bounded && can_be_cut && can_be_read)
+  const bool has_all_marks =
+      part.marks.empty() || (part.marks.size() == part.partitions.size() &&
+                             std::holds_alternative<RangeSnapshot>(query.view));
+  if (has_partitions && has_all_marks && can_be_proved && is_bounded && can_be_cut && can_be_read)
     return std::nullopt;
   return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }

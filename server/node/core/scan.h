@@ -86,6 +86,8 @@ struct Scan {
   // Set in the tries of an atomic page. The page is read once, and says whether it is atomic.
   bool wants_proof = false;
 
+  std::vector<Index> marks = {};  // As in the SnapshotToken, if the query names one.
+
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
@@ -101,6 +103,14 @@ struct ScanPart {
   bool stale = false;
   std::vector<PartitionId> partitions = {};  // The partitions to read; ascending, not empty.
   std::vector<Index> bounds = {};  // None, or one for each partition. See scan/read_bounds.h.
+
+  // If the part reads a replicated snapshot, the index of each partition's SnapshotMark.
+  std::vector<Index> marks = {};
+
+  // The index of the entry at which all replicas have kept the state that is read of `partition`.
+  // Returns nullopt unless the view is a cut or a replicated snapshot.
+  // REQUIRES: the part has the partition, and has passed RefuseScan().
+  [[nodiscard]] std::optional<Index> MarkOf(PartitionId partition) const;
 
   friend bool operator==(const ScanPart&, const ScanPart&) = default;
 };

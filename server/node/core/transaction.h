@@ -139,6 +139,9 @@ struct RangeHold {
   Attempt attempt = {};            // Its intents are not in the way. Number 0: there is none.
   bool is_alone = false;           // As in Hold.
 
+  // If set, the owner does not open its state, but proposes a SnapshotMark with this id.
+  std::optional<uint64_t> replicated_as = {};
+
   friend bool operator==(const RangeHold&, const RangeHold&) = default;
 };
 

@@ -67,6 +67,7 @@ struct Claim {
   Instant kept_until = Instant::min();
   UnixMillis first_expiry = 0;  // Of the values that a hold has returned; 0: none expires.
   std::shared_ptr<const storage::PartitionSnapshot> opened = {};  // By the hold of a snapshot.
+  std::optional<Index> mark = {};  // The SnapshotMark that the hold of a replicated one proposed.
 };
 
 }  // namespace kvd::node

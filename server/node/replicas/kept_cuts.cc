@@ -4,6 +4,7 @@
 #include <chrono>
 #include <iterator>
 #include <utility>
+#include <variant>
 
 #include "server/partition/reads/scan_snapshots.h"
 
@@ -17,6 +18,9 @@ using partition::ScanSnapshots;
 // rest is for the Raft configuration that the record has after replicas have moved.
 constexpr uint64_t kKeptEntryBytes = 256;
 constexpr uint64_t kKeptStateBytes = 576;
+
+// Clients can renew snapshots that do not exist, so the ids without an entry need a limit.
+constexpr size_t kMaxWantedIds = 16384;
 
 }  // namespace
 
@@ -32,7 +36,7 @@ KeptCuts::KeptCuts(const RequestLimits& limits, const Context& context, PeerOutb
             .max_age = ScanSnapshots::kMaxAge,
             .tell_every = std::chrono::seconds(5)},
       snapshots_{.min_entries = kMinSnapshots,
-                 .max_age = std::chrono::minutes(10),
+                 .max_age = ScanSnapshots::kMaxAge,
                  .tell_every = std::chrono::milliseconds(200)} {
   SetLimits(limits);
 }
@@ -43,14 +47,21 @@ void KeptCuts::SetLimits(const RequestLimits& limits) {
 
 // A cut that is tried again keeps its id, and its later Mark replaces the earlier one.
 void KeptCuts::KeepOfCut(PartitionId partition, const partition::CutState& state) {
-  Keep({Kind::kCut, state.cut}, partition, state.snapshot);
+  Keep({Kind::kCut, state.cut}, {partition, std::nullopt}, state.snapshot);
 }
 
 void KeptCuts::KeepOfSnapshot(uint64_t id, PartitionId partition, State state) {
-  Keep({Kind::kSnapshot, id}, partition, std::move(state));
+  Keep({Kind::kSnapshot, id}, {partition, std::nullopt}, std::move(state));
 }
 
-void KeptCuts::Keep(Key key, PartitionId partition, State state) {
+void KeptCuts::KeepIfWanted(PartitionId partition, const partition::MarkedState& state) {
+  const Key key{Kind::kSnapshot, state.id};
+  const auto wanted = wanted_until_.extract(state.id);
+  if (!entries_.contains(key) && (wanted.empty() || wanted.mapped() <= context_.now)) return;
+  Keep(key, {partition, state.snapshot->applied().index}, state.snapshot);
+}
+
+void KeptCuts::Keep(Key key, const StateKey& name, State state) {
   Quota& quota = QuotaOf(key.first);
   const auto [found, is_new] = entries_.try_emplace(key);
   Entry& entry = found->second;
@@ -59,8 +70,7 @@ void KeptCuts::Keep(Key key, PartitionId partition, State state) {
     entry.last_used = quota.by_last_use.emplace(quota.by_last_use.end(), context_.now, key);
     quota.bytes += kKeptEntryBytes;
   }
-  if (entry.states.insert_or_assign(partition, std::move(state)).second)
-    quota.bytes += kKeptStateBytes;
+  if (entry.states.insert_or_assign(name, std::move(state)).second) quota.bytes += kKeptStateBytes;
   while (quota.by_age.size() > quota.min_entries && quota.bytes > quota.max_bytes) {
     Erase(NextToDisplace(key.first));
     ++quota.displaced;
@@ -80,19 +90,26 @@ KeptCuts::Key KeptCuts::NextToDisplace(Kind kind) {
 }
 
 KeptCuts::State KeptCuts::FindOfCut(PartitionId partition, const BackupCut& name) const {
-  State state = Find({Kind::kCut, name.id}, partition);
+  State state = Find({Kind::kCut, name.id}, {partition, std::nullopt});
   if (state == nullptr || state->applied().index != name.index) return nullptr;
   return state;
 }
 
-KeptCuts::State KeptCuts::FindOfSnapshot(uint64_t id, PartitionId partition) const {
-  return Find({Kind::kSnapshot, id}, partition);
+KeptCuts::State KeptCuts::FindOfSnapshot(uint64_t id, PartitionId partition,
+                                         std::optional<Index> mark) const {
+  return Find({Kind::kSnapshot, id}, {partition, mark});
 }
 
-KeptCuts::State KeptCuts::Find(Key key, PartitionId partition) const {
+KeptCuts::State KeptCuts::FindFor(const ScanPart& part, PartitionId partition) const {
+  if (const auto* cut = std::get_if<BackupCut>(&part.query.view)) return FindOfCut(partition, *cut);
+  const uint64_t id = std::get<RangeSnapshot>(part.query.view).id;
+  return FindOfSnapshot(id, partition, part.MarkOf(partition));
+}
+
+KeptCuts::State KeptCuts::Find(Key key, const StateKey& name) const {
   const auto entry = entries_.find(key);
   if (entry == entries_.end()) return nullptr;
-  const auto state = entry->second.states.find(partition);
+  const auto state = entry->second.states.find(name);
   return state != entry->second.states.end() ? state->second : nullptr;
 }
 
@@ -103,7 +120,10 @@ void KeptCuts::Release(uint64_t id) {
 }
 
 void KeptCuts::Drop(std::span<const uint64_t> ids) {
-  for (const uint64_t id : ids) Erase({Kind::kSnapshot, id});
+  for (const uint64_t id : ids) {
+    Erase({Kind::kSnapshot, id});
+    wanted_until_.erase(id);
+  }
 }
 
 void KeptCuts::Erase(Key key) {
@@ -118,8 +138,11 @@ void KeptCuts::Erase(Key key) {
 }
 
 void KeptCuts::Forget(PartitionId partition) {
+  const auto is_of_partition = [partition](const auto& state) {
+    return state.first.first == partition;
+  };
   for (auto& [key, entry] : entries_)
-    QuotaOf(key.first).bytes -= kKeptStateBytes * entry.states.erase(partition);
+    QuotaOf(key.first).bytes -= kKeptStateBytes * std::erase_if(entry.states, is_of_partition);
 }
 
 void KeptCuts::OnRead(uint64_t id, const Quota& quota) {
@@ -139,6 +162,7 @@ void KeptCuts::OnRead(uint64_t id, const Quota& quota) {
 // The messages between nodes do not say whether an id is that of a cut or of a snapshot.
 void KeptCuts::Renew(std::span<const uint64_t> ids) {
   for (const uint64_t id : ids) {
+    if (!entries_.contains({Kind::kSnapshot, id})) NoteWanted(id);
     for (const Kind kind : {Kind::kCut, Kind::kSnapshot}) {
       const auto found = entries_.find({kind, id});
       if (found == entries_.end()) continue;
@@ -149,6 +173,17 @@ void KeptCuts::Renew(std::span<const uint64_t> ids) {
       order.splice(order.end(), order, entry.last_used);
     }
   }
+}
+
+// Ids are hashes, so the lowest one is as good as a random one to drop.
+void KeptCuts::NoteWanted(uint64_t id) {
+  const Instant now = context_.now;
+  if (prune_wanted_at_ <= now) {
+    std::erase_if(wanted_until_, [now](const auto& wanted) { return wanted.second <= now; });
+    prune_wanted_at_ = now + std::chrono::seconds(1);
+  }
+  if (wanted_until_.size() >= kMaxWantedIds) wanted_until_.erase(wanted_until_.begin());
+  wanted_until_[id] = now + ScanSnapshots::kMaxIdle;
 }
 
 void KeptCuts::Advance(bool is_disk_full) {

@@ -1,7 +1,11 @@
-// Keeps the states that this shard's replicas had at the Marks of cuts, and under the holds of
-// snapshots. A state takes memory and keeps overwritten data on disk, so it ends after an idle
-// minute or at a maximum age. The node that is asked for a page tells all others that the cut or
-// snapshot is not idle.
+// Keeps the states that this shard's replicas had at the Marks of cuts, at the SnapshotMarks of
+// replicated snapshots, and under the holds of other snapshots. A state takes memory and keeps
+// overwritten data on disk, so it ends after an idle minute or at a maximum age. The node that is
+// asked for a page or a renewal tells all others that the cut or snapshot is not idle.
+//
+// A replica may apply a SnapshotMark long after its snapshot has ended, as when it replays its log.
+// It therefore keeps that state only if it has been told within the last minute that the snapshot
+// is in use, and has not been told of its release since.
 //
 // Nothing is ever refused. Cuts and snapshots have separate quotas, so that no snapshot displaces
 // the cut of a backup. When a quota is exceeded, its longest idle entry is dropped, and the next
@@ -24,6 +28,7 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/counts.h"
+#include "server/node/core/scan.h"
 #include "server/node/core/settings.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/peers/peers.h"
@@ -48,10 +53,15 @@ class KeptCuts {
 
   void KeepOfCut(PartitionId partition, const partition::CutState& state);
   void KeepOfSnapshot(uint64_t id, PartitionId partition, State state);
+  void KeepIfWanted(PartitionId partition, const partition::MarkedState& state);
 
   // These return nullptr if this shard does not have the state.
   [[nodiscard]] State FindOfCut(PartitionId partition, const BackupCut& name) const;
-  [[nodiscard]] State FindOfSnapshot(uint64_t id, PartitionId partition) const;
+  [[nodiscard]] State FindOfSnapshot(uint64_t id, PartitionId partition,
+                                     std::optional<Index> mark = std::nullopt) const;
+
+  // REQUIRES: the part reads a cut or a snapshot of ranges, and has the partition.
+  [[nodiscard]] State FindFor(const ScanPart& part, PartitionId partition) const;
 
   // Release() has all nodes drop a snapshot, and Drop() only this shard. Neither drops a cut.
   void Release(uint64_t id);
@@ -60,7 +70,8 @@ class KeptCuts {
   // Drops the states of the partition from all cuts and snapshots.
   void Forget(PartitionId partition);
 
-  // A client has asked this node for a page.
+  // A client has asked this node for a page. For a snapshot, a renewal and the proposal of a
+  // SnapshotMark count as that too.
   void OnCutRead(uint64_t id) { OnRead(id, cuts_); }
   void OnSnapshotRead(uint64_t id) { OnRead(id, snapshots_); }
 
@@ -75,6 +86,10 @@ class KeptCuts {
  private:
   enum class Kind : uint8_t { kCut, kSnapshot };
   using Key = std::pair<Kind, uint64_t>;
+
+  // Names a state within an entry, by its partition and its SnapshotMark, if it has one. A hold
+  // that is repeated logs several marks with one id, and only the token says which of them counts.
+  using StateKey = std::pair<PartitionId, std::optional<Index>>;
 
   // The keys of entries in the order of one of their times, with the earliest first.
   using Timeline = std::list<std::pair<Instant, Key>>;
@@ -97,15 +112,16 @@ class KeptCuts {
     Timeline::iterator taken;
     Timeline::iterator last_used;
     bool was_read = false;
-    std::map<PartitionId, State> states = {};
+    std::map<StateKey, State> states = {};
   };
 
   [[nodiscard]] Quota& QuotaOf(Kind kind) { return kind == Kind::kCut ? cuts_ : snapshots_; }
-  void Keep(Key key, PartitionId partition, State state);
+  void Keep(Key key, const StateKey& name, State state);
   [[nodiscard]] Key NextToDisplace(Kind kind);
-  [[nodiscard]] State Find(Key key, PartitionId partition) const;
+  [[nodiscard]] State Find(Key key, const StateKey& name) const;
   void Erase(Key key);
   void OnRead(uint64_t id, const Quota& quota);
+  void NoteWanted(uint64_t id);
 
   const Context& context_;
   PeerOutbox& outbox_;
@@ -117,6 +133,10 @@ class KeptCuts {
   // For each id that was read here lately, until when the other nodes need not be told again.
   std::map<uint64_t, Instant> told_until_;
   Instant prune_told_at_ = Instant::min();
+
+  // For each id that is in use but has no entry here, until when its SnapshotMarks count.
+  std::map<uint64_t, Instant> wanted_until_;
+  Instant prune_wanted_at_ = Instant::min();
 };
 
 }  // namespace kvd::node

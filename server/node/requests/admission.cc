@@ -340,8 +340,11 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
       return BadRequest("partition",
                         fmt::format("there is no partition {}", count->partition.value));
     }
-    if (const auto* read = std::get_if<RangeRead>(&operation))
-      return RefuseRanges(read->ranges, read->purpose, context_.topology->cluster_id);
+    if (const auto* read = std::get_if<RangeRead>(&operation)) {
+      auto refusal = RefuseRanges(read->ranges, read->purpose, context_.topology->cluster_id);
+      if (refusal && read->renew) return WrongSnapshotToken("renew");
+      return refusal;
+    }
     const auto* errand = std::get_if<Errand>(&operation);
     return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
   }

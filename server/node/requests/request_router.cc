@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -22,13 +23,24 @@ bool MayBeTriedAgain(const Request& request, Reason reason) {
   // A scan requests many parts at once, which can overload a link. Retry only the refused part,
   // because repeating the whole scan would overload the link again. Polls are many too.
   if (reason == Reason::kOverloaded) return request.is_scan_part() || request.is_poll();
-  // Any replica may have a cut. This many attempts reach all of them.
-  constexpr uint32_t kTriesForCut = 10;
-  if (reason == Reason::kNotFound || reason == Reason::kDataDamaged) {
-    return request.cut() != nullptr && request.tries < kTriesForCut;
-  }
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
+}
+
+// Notes that `request.owner` has refused to read a kept state. Returns false if the reason is not
+// that it lacks the state, or if it is a relay, which has made a search of its own.
+bool NoteInSearch(Request& request, const Refusal& refusal) {
+  const Reason reason = refusal.reason;
+  const bool is_lost = reason == Reason::kNotFound || reason == Reason::kDataDamaged;
+  const bool may_be_elsewhere = reason != Reason::kOverloaded && MayBeTriedAgain(request, reason);
+  if (request.relayed || !(is_lost || may_be_elsewhere)) return false;
+  if (!request.search) request.search = std::make_shared<KeeperSearch>();
+  KeeperSearch& search = *request.search;
+  search.asked.push_back(request.owner);
+  search.is_reported_lost = search.is_reported_lost || is_lost;
+  search.is_one_behind = search.is_one_behind || reason == Reason::kNoMajority;
+  if (reason == Reason::kDataDamaged) search.damage = refusal;
+  return true;
 }
 
 // Whether the refusal is one that the owner has given for good.
@@ -149,7 +161,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   // An attempt may still commit after its owner has lost the partition, so all need one id.
   if (is_transaction && !command->id) AssignId(ticket, request);
   if (request.is_gathered()) return executor.Execute(ticket, request);
-  if (request.cut() != nullptr) return RoutePageOfCut(ticket, request, now);
+  if (request.reads_kept_state()) return RouteToKeeper(ticket, request, now);
   const LocalReplica* replica = replicas_->Get(request.partition);
   if (replica != nullptr && replica->Owns()) {
     request.owner = context_.self;
@@ -199,13 +211,46 @@ bool RequestRouter::PassesFence(Ticket ticket, const Request& request) {
   return false;
 }
 
-// If no other node can be asked, the executor reports the cut as lost.
-void RequestRouter::RoutePageOfCut(Ticket ticket, Request& request, Instant now) {
-  const bool is_here =
-      !request.met_damage && cuts_.FindOfCut(request.partition, *request.cut()) != nullptr;
-  const auto way = is_here || request.is_forward() ? std::nullopt : routes_.FindWay(request);
-  if (way) return SendForward(ticket, *way, now);
-  executors_[request.operation.index()]->Execute(ticket, request);
+// Any node that has the state may serve the request, so all of them are asked in turn. Only an
+// owner reports a snapshot as lost. Other nodes answer NOT_OWNER, which keeps a node that is cut
+// off from the keepers from giving up. Without the state, the executor makes that report.
+void RequestRouter::RouteToKeeper(Ticket ticket, Request& request, Instant now) {
+  const PartitionId partition = request.partition;
+  Executor& executor = *executors_[request.operation.index()];
+  if (!request.met_damage && cuts_.FindFor(std::get<ScanPart>(request.operation), partition)) {
+    return executor.Execute(ticket, request);
+  }
+  const bool is_behind = IsBehindMark(request);
+  const bool owns = replicas_->Owns(partition);
+  if (request.is_forward() && !request.is_relay()) {
+    if (is_behind) return Finish(ticket, routes_.NoMajority(partition, /*is_write=*/false));
+    if (owns || request.cut() != nullptr) return executor.Execute(ticket, request);
+    return Finish(ticket, routes_.NotOwner(partition));
+  }
+  KeeperSearch search = request.search ? *request.search : KeeperSearch();
+  if (const auto way = routes_.FindKeeper(partition, search.asked)) {
+    return SendForward(ticket, *way, now);
+  }
+  request.search.reset();
+  const bool is_sure_owner =
+      owns && !is_behind && !routes_.LacksMajority(partition, /*may_relay=*/false, now);
+  if (!search.is_reported_lost && !is_sure_owner) {
+    const auto way = routes_.FindWay(request);
+    return way && way->relay ? SendForward(ticket, *way, now) : Wait(ticket, now);
+  }
+  // A follower may be about to apply the mark. But one that stays behind must not hide the loss.
+  const bool may_wait = now - request.accepted < request.budget / 2;
+  if ((is_behind || search.is_one_behind) && may_wait) return Wait(ticket, now);
+  if (search.damage) return Finish(ticket, *std::move(search.damage));
+  executor.Execute(ticket, request);
+}
+
+// A token names only committed marks, so an owner that reigns has applied all of them.
+bool RequestRouter::IsBehindMark(const Request& request) const {
+  const auto mark = std::get<ScanPart>(request.operation).MarkOf(request.partition);
+  const LocalReplica* replica = replicas_->Get(request.partition);
+  return mark && replica != nullptr && replica->MayServe() && !replica->Reigns() &&
+         replica->applied() < *mark;
 }
 
 void RequestRouter::RouteAll(const std::vector<Ticket>& tickets, Instant now) {
@@ -320,6 +365,10 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
   const auto* refusal = std::get_if<Refusal>(&reply.result);
   if (refusal == nullptr) return false;
   Request& request = *requests_.Find(ticket);
+  if (request.reads_kept_state() && NoteInSearch(request, *refusal)) {
+    RouteElsewhere(ticket, now);
+    return true;
+  }
   if (refusal->reason == Reason::kOutcomeUnknown && request.id() != nullptr) {
     request.maybe_applied = true;  // The request id makes a retry safe.
   } else if (refusal->reason == Reason::kBaseTooOld && request.own_id && !request.maybe_applied) {
@@ -391,8 +440,8 @@ void RequestRouter::OnUnread(Ticket ticket, PartitionId partition, const Status&
   damage_.Note(partition, status);
   Request& request = *requests_.Find(ticket);
   const bool another_may_serve =
-      request.cut() != nullptr ? !request.is_forward() && !std::exchange(request.met_damage, true)
-                               : !IsInCharge(partition) || routes_.HasSuccessor(partition);
+      request.reads_kept_state() ? !request.is_forward() && !std::exchange(request.met_damage, true)
+                                 : !IsInCharge(partition) || routes_.HasSuccessor(partition);
   if (another_may_serve && !request.answered) return Wait(ticket, context_.now);
   const std::string what = fmt::format("{} cannot read partition {}: {}", context_.card.name,
                                        partition.value, Message(status));

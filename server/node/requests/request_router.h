@@ -133,7 +133,8 @@ class RequestRouter {
 
  private:
   void Route(Ticket ticket, Instant now);
-  void RoutePageOfCut(Ticket ticket, Request& request, Instant now);
+  void RouteToKeeper(Ticket ticket, Request& request, Instant now);
+  [[nodiscard]] bool IsBehindMark(const Request& request) const;
   [[nodiscard]] bool IsInCharge(PartitionId partition) const;
   void AssignId(Ticket ticket, Request& request);
   void RouteAll(const std::vector<Ticket>& tickets, Instant now);

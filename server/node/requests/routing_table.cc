@@ -107,7 +107,7 @@ std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) c
     if (!replica) return std::nullopt;
     return Way{.to = *replica, .relay = may_relay && IsInCircles(request)};
   };
-  if (request.is_stale_read() || request.cut() != nullptr) return any();
+  if (request.is_stale_read()) return any();
   const auto owner = OwnerOf(request.partition);
   const bool knows = replicas_->IsInTouch(request.partition, context_.now);
   if (owner && owner->node != context_.self && (knows || !IsInCircles(request))) {
@@ -119,6 +119,19 @@ std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) c
   }
   // If the local replica is in contact with its group, wait: it will learn the next owner first.
   return knows ? std::nullopt : any();
+}
+
+std::optional<RoutingTable::Way> RoutingTable::FindKeeper(PartitionId partition,
+                                                          std::span<const NodeId> asked) const {
+  std::vector<NodeId> candidates = context_.DesiredNodes(partition);
+  if (const auto owner = OwnerOf(partition)) candidates.insert(candidates.begin(), owner->node);
+  for (const topology::Member& member : context_.topology->members) candidates.push_back(member.id);
+  for (const NodeId node : candidates) {
+    const bool was_asked = std::ranges::find(asked, node) != asked.end();
+    if (!was_asked && node != context_.self && peers_->IsReachable(node))
+      return Way{.to = {.id = {}, .node = node}};
+  }
+  return std::nullopt;
 }
 
 RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale) const {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 
 #include <utility>
 #include "common/clock.h"
@@ -63,6 +64,12 @@ class RoutingTable {
 
   // Returns nullopt if no node that could serve the request is known and reachable.
   [[nodiscard]] std::optional<Way> FindWay(const Request& request) const;
+
+  // The next node to ask for a state of the partition that some node keeps. The owner comes first,
+  // then the ring's replicas, and then all other members, because the partition may have moved.
+  // Returns nullopt if all reachable peers are among `asked`.
+  [[nodiscard]] std::optional<Way> FindKeeper(PartitionId partition,
+                                              std::span<const NodeId> asked) const;
 
   // The node, and its shard, that most likely serves a read of the partition.
   using Server = std::pair<NodeId, uint32_t>;

@@ -36,9 +36,9 @@ Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
 Refusal SnapshotLost(PartitionId of, const std::string& self) {
   return RefusalOf(Reason::kNotFound, of,
                    fmt::format("the snapshot is lost: it was released, has timed out or was "
-                               "displaced by newer ones, or {} has taken partition {} over; take a "
-                               "new one, and read from the start",
-                               self, of.value),
+                               "displaced by newer ones, or the nodes that kept partition {} are "
+                               "down or have restarted; take a new one, and read from the start",
+                               of.value),
                    {{"node", self}});
 }
 
@@ -48,12 +48,11 @@ void ScanExecutor::Execute(Ticket ticket, Request& request) {
   request.owner = context_.self;
   router_.table().Move(ticket, Stage::kReading, context_.now);
   const auto& asked = std::get<ScanPart>(request.operation);
-  const auto* snapshot = std::get_if<RangeSnapshot>(&asked.query.view);
-  if (snapshot == nullptr) return roll_calls_.Add(ticket);
+  if (!std::holds_alternative<RangeSnapshot>(asked.query.view)) return roll_calls_.Add(ticket);
   // The states of a snapshot never change, so they need no confirmation and no lock.
   Part part{.ticket = ticket};
   for (const PartitionId partition : asked.partitions) {
-    if (cuts_.FindOfSnapshot(snapshot->id, partition)) {
+    if (cuts_.FindFor(asked, partition)) {
       part.sources.push_back({.partition = partition, .applied = 0});
     } else if (part.sources.empty()) {
       return router_.Finish(ticket, SnapshotLost(partition, context_.card.name));
@@ -186,9 +185,9 @@ ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
   const bool heeds_locks = !asked.stale && !IndexOf(asked.query.view);
   for (const Source& source : part.sources) {
     const PartitionId partition = source.partition;
-    if (const auto* snapshot = std::get_if<RangeSnapshot>(&asked.query.view)) {
+    if (std::holds_alternative<RangeSnapshot>(asked.query.view)) {
       // One that is dropped meanwhile is left out, and is refused when it is asked for again.
-      if (auto state = cuts_.FindOfSnapshot(snapshot->id, partition))
+      if (auto state = cuts_.FindFor(asked, partition))
         job.sources.push_back({.partition = partition, .cut = std::move(state)});
       continue;
     }

@@ -113,6 +113,7 @@ void ScanGatherer::Start(ScanOrder order) {
   if (is_elsewhere && !query.lists_keys()) {
     // This partition never has a key of the range, but a backup needs its log index.
     order.scan.query.view = HeldSnapshot{snapshot->index};
+    order.scan.marks.clear();
   } else if (query.range.empty() || is_elsewhere) {
     ScanPage page;
     if (query.lists_keys()) PrepareForClient(order.scan, *context_.topology, page);
@@ -167,9 +168,15 @@ std::vector<std::vector<PartitionId>> ScanGatherer::GroupByServer(const Scan& sc
     if (shard.Holds(*scan.partition)) groups.push_back({*scan.partition});
     return groups;
   }
+  const auto* snapshot = std::get_if<RangeSnapshot>(&scan.query.view);
   std::map<RoutingTable::Server, std::vector<PartitionId>> by_server;
   for (uint32_t p = shard.index; p < context_.topology->partitions(); p += shard.count) {
-    by_server[routes_.GuessServer(PartitionId{p}, scan.stale)].push_back(PartitionId{p});
+    const PartitionId partition{p};
+    const auto mark = scan.marks.empty() ? std::nullopt : std::optional(scan.marks[p]);
+    const bool is_here = snapshot != nullptr && cuts_.FindOfSnapshot(snapshot->id, partition, mark);
+    by_server[is_here ? RoutingTable::Server(context_.self, shard.index)
+                      : routes_.GuessServer(partition, scan.stale)]
+        .push_back(partition);
   }
   for (auto& [server, partitions] : by_server) groups.push_back(std::move(partitions));
   return groups;
@@ -215,6 +222,10 @@ void ScanGatherer::GoOn(Gathering& gathering) {
     if (!bounds.empty()) {
       for (const PartitionId partition : part.partitions)
         part.bounds.push_back(bounds[partition.value]);
+    }
+    if (!scan.marks.empty()) {
+      for (const PartitionId partition : part.partitions)
+        part.marks.push_back(scan.marks[partition.value]);
     }
     ++gathering.in_flight;
     auto done = [this, of = ticket, asked = part.partitions](Result&& page) {

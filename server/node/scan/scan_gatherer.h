@@ -3,8 +3,8 @@
 //
 // The shard that has accepted a scan (ShardOfScan()) first offers the page to ScanRounds. Otherwise
 // each shard asks for its own partitions, because only it knows their owners: one ScanPart for each
-// owner. RequestRouter delivers and retries the parts, and answers each by the deadline of the
-// scan.
+// owner, and one for the states of a snapshot that it keeps itself. RequestRouter delivers and
+// retries the parts, and answers each by the deadline of the scan.
 //
 // Pure. Threading: confined to the node.
 #pragma once

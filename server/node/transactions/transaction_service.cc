@@ -36,6 +36,7 @@ void TransactionService::Execute(Ticket ticket, Request& request) {
 void TransactionService::OnApplied(const partition::Applied& applied) {
   participant_.OnApplied(applied);
   coordinator_.OnApplied(applied.partition);
+  marks_.OnApplied(applied.partition);
   if (!applied.cuts.empty()) pauses_.OnMarkApplied(applied.partition, applied.cuts.back());
 }
 
@@ -46,6 +47,7 @@ void TransactionService::OnOwnershipLost(PartitionId partition) {
   participant_.OnOwnershipLost(partition);
   coordinator_.OnOwnershipLost(partition);
   pauses_.OnOwnershipLost(partition);
+  marks_.OnOwnershipLost(partition);
 }
 
 void TransactionService::OnReplicaRemoved(PartitionId partition) {

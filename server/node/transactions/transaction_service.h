@@ -12,6 +12,7 @@
 #include "server/node/barrier/range_holds.h"
 #include "server/node/barrier/range_reader.h"
 #include "server/node/barrier/read_barrier.h"
+#include "server/node/barrier/snapshot_marks.h"
 #include "server/node/core/counts.h"
 #include "server/node/requests/executor.h"
 #include "server/node/requests/shard_parts.h"
@@ -61,10 +62,11 @@ class TransactionService final : public Executor {
   WriteExecutor& writes_;
   Participant participant_{shard_, writes_};
   Finisher finisher_{shard_};
-  Holds holds_{shard_};
+  SnapshotMarks marks_{shard_};
+  Holds holds_{shard_, marks_};
   KeptReads kept_reads_{shard_};
   Pauses pauses_{shard_};
-  RangeHolds range_holds_{shard_};
+  RangeHolds range_holds_{shard_, marks_};
   ReadBarrier barrier_{shard_};
   RangeReader range_reader_{shard_, barrier_};
   Coordinator coordinator_{shard_, finisher_, writes_, barrier_, pauses_};

@@ -169,6 +169,7 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
   part.bounds.assign(in.bounds().begin(), in.bounds().end());
+  part.marks.assign(in.marks().begin(), in.marks().end());
   if (!ReadViewAndSubject(in, part.query)) return std::nullopt;
   return part;
 }
@@ -183,6 +184,7 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.set_stale(in.stale);
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
   out.mutable_bounds()->Add(in.bounds.begin(), in.bounds.end());
+  out.mutable_marks()->Add(in.marks.begin(), in.marks.end());
   WriteViewAndSubject(in.query, out);
 }
 

@@ -90,6 +90,10 @@ std::optional<node::Errand> ReadRangeHold(PartitionId partition, ErrandProto::Ra
                        {},
                        ReadField(in.attempt()),
                        in.is_alone()};
+  if (in.replicated_as() != 0) {
+    if (hold.purpose != node::HoldPurpose::kSnapshot || hold.is_alone) return std::nullopt;
+    hold.replicated_as = in.replicated_as();
+  }
   for (ErrandProto::RangeHold::Range& range : *in.mutable_ranges()) {
     KeyRange keys{std::move(*range.mutable_start()), std::move(*range.mutable_end())};
     if (keys.empty() || range.max_keys() - 1 > node::kMaxCheckedKeys) return std::nullopt;
@@ -147,6 +151,7 @@ struct StepWriter {
     }
     if (in.attempt.number != 0) WriteField(in.attempt, hold.mutable_attempt());
     hold.set_is_alone(in.is_alone);
+    hold.set_replicated_as(in.replicated_as.value_or(0));
   }
   void operator()(const node::ReadKept& in) const {
     ErrandProto::ReadKept& read = *out.mutable_read_kept();
@@ -249,12 +254,19 @@ Asked FromProto(pb::SnapshotRequest& in) {
   node::RangeRead read;
   if (auto refusal = ReadRanges(in.ranges().begin(), in.ranges().end(), read.ranges))
     return *std::move(refusal);
-  if (in.release().empty()) return read;
-  if (!read.ranges.empty())
-    return node::BadRequest("release", "a call takes a snapshot or releases one; make two calls");
-  auto token = node::DecodeSnapshotToken(in.release());
-  if (!token) return node::WrongSnapshotToken("release");
-  read.release = token->id;
+  const bool renews = !in.renew().empty();
+  const bool releases = !in.release().empty();
+  if (!renews && !releases) {
+    read.is_replicated = in.replicated();
+    return read;
+  }
+  const std::string_view field = renews ? "renew" : "release";
+  if (!read.ranges.empty() || (renews && releases))
+    return node::BadRequest(field, "a call takes, renews or releases a snapshot; make two calls");
+  auto token = node::DecodeSnapshotToken(renews ? in.renew() : in.release());
+  if (!token) return node::WrongSnapshotToken(field);
+  if (renews) read.renew = token->id;
+  if (releases) read.release = token->id;
   for (KeyRange& range : token->ranges)
     read.ranges.push_back({std::move(range), {}, token->cluster});
   return read;

@@ -311,8 +311,10 @@ bool Bankers::Finish() {
     // minutes.
     if (random_.Below(3) == 0 && swarm.distance == Duration::zero()) CrowdOneRange();
     if (swarm.expiring_ppm != 0) LetAPassExpire();
-    calls_.Persist([this](const Then& then) { snapshots_.ReadAll(then); });
-    calls_.AwaitAll();
+    for (const bool is_replicated : {false, true}) {
+      calls_.Persist([=, this](const Then& then) { snapshots_.ReadAll(is_replicated, then); });
+      calls_.AwaitAll();
+    }
   }
   const Moments moments = AllMoments();
   for (const RangeTransaction& asked : transactions_) {

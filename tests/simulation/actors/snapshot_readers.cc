@@ -18,20 +18,22 @@ struct SnapshotReaders::Snapshot {
   UnixMillis ended_before = 0;  // No key with an earlier expiry time may be shown.
   Moments moments;
   std::vector<Truth::Step> steps = {};  // Those that fit all pages so far.
+  bool must_last = false;
 };
 
 Duration SnapshotReaders::CalmLag(const Surroundings& around) {
   return std::chrono::milliseconds(100 + 2 * around.clocks.Drift()) + 2 * around.swarm.distance;
 }
 
-void SnapshotReaders::Take(const std::vector<KeyRange>& ranges, const Then& failed,
-                           std::function<void(const SnapshotPtr&)> use) {
-  node::RangeRead read;
+void SnapshotReaders::Take(const std::vector<KeyRange>& ranges, bool is_replicated,
+                           const Then& failed, std::function<void(const SnapshotPtr&)> use) {
+  node::RangeRead read{.is_replicated = is_replicated};
   for (const KeyRange& range : ranges) read.ranges.push_back({range});
   const Truth::Step began = around_.truth.step();
   const uint64_t lag_ms = is_healed_ ? static_cast<uint64_t>(Milliseconds(CalmLag(around_)))
                                      : Truth::kMaxLagMs + around_.clocks.Drift();
   const UnixMillis ended = around_.clocks.are_all_right() ? around_.clocks.TrueTime() - lag_ms : 0;
+  const bool is_healed = is_healed_;
   calls_.Call(read, [=, this, then = std::move(use)](const node::Result& result) {
     const auto* taken = std::get_if<node::RangesRead>(&result);
     if (taken == nullptr) return failed(false);
@@ -44,15 +46,18 @@ void SnapshotReaders::Take(const std::vector<KeyRange>& ranges, const Then& fail
       };
       if (std::ranges::all_of(ranges, is_settled)) snapshot->steps.push_back(step);
     }
+    snapshot->must_last =
+        is_healed && !node::DecodeSnapshotToken(taken->token).value().marks.empty();
     then(snapshot);
   });
 }
 
 void SnapshotReaders::Browse(const std::vector<KeyRange>& ranges, const Then& then) {
-  Take(ranges, then, [this, then](const SnapshotPtr& snapshot) {
-    Linger(snapshot, random_.Between(1, 3));
-    then(true);
-  });
+  Take(ranges, /*is_replicated=*/random_.Below(2) == 0, then,
+       [this, then](const SnapshotPtr& snapshot) {
+         Linger(snapshot, random_.Between(1, 3));
+         then(true);
+       });
 }
 
 // Owners change during the pauses. Some snapshots are forgotten.
@@ -71,6 +76,7 @@ void SnapshotReaders::Linger(const SnapshotPtr& snapshot, uint64_t scans) {
       .snapshot_token = snapshot->token};
   ReadOn(snapshot, request, 0, [this, snapshot, scans](bool /*has_worked*/) {
     if (stopped_) return Linger(snapshot, scans - 1);
+    if (random_.Below(4) == 0) Renew(*snapshot);
     const Duration longest = around_.swarm.safety_phase / (random_.Below(2) == 0 ? 3 : 100);
     around_.world.After(around_.world.Between(Duration::zero(), longest), [this, snapshot, scans] {
       if (!stopped_) Linger(snapshot, scans - 1);
@@ -84,10 +90,16 @@ void SnapshotReaders::Release(const Snapshot& snapshot) {
               [](const node::Result& /*result*/) {});
 }
 
-void SnapshotReaders::ReadAll(const Then& then) {
+void SnapshotReaders::Renew(const Snapshot& snapshot) {
+  const node::SnapshotToken token = node::DecodeSnapshotToken(snapshot.token).value();
+  calls_.Call(node::RangeRead{.ranges = {{token.ranges.front()}}, .renew = token.id},
+              [](const node::Result& /*result*/) {});
+}
+
+void SnapshotReaders::ReadAll(bool is_replicated, const Then& then) {
   is_healed_ = true;
   const KeyRange all = KeyRange::OfPrefix(prefix_);
-  Take({all}, then, [this, all, then](const SnapshotPtr& snapshot) {
+  Take({all}, is_replicated, then, [this, all, then](const SnapshotPtr& snapshot) {
     ReadOn(snapshot, {.start = all.start, .end = all.end, .snapshot_token = snapshot->token}, 0,
            then);
   });
@@ -97,6 +109,9 @@ void SnapshotReaders::ReadOn(const SnapshotPtr& snapshot, const node::ScanReques
                              int64_t sum, const Then& then) {
   const auto on_answer = [this, snapshot, request, sum, then](const node::Result& result) {
     const auto* page = std::get_if<node::ScanPage>(&result);
+    const auto* refusal = std::get_if<Refusal>(&result);
+    if (snapshot->must_last && refusal != nullptr && refusal->reason == Reason::kNotFound)
+      around_.world.Fail(FailureKind::kNoProgress, "after healing: " + refusal->message);
     if (page == nullptr) return then(false);
     ++pages_;
     std::string wrong = JudgePage(*snapshot, request, *page);

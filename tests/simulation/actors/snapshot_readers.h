@@ -1,5 +1,6 @@
 // Takes snapshots of ranges within a prefix, and reads them at any node: in pages, in both
 // directions, and as counts. All pages of a snapshot must fit one moment of its call (moments.h).
+// Half of them are replicated. A healed cluster must not lose such a one.
 //
 // Threading: one world, one thread.
 #pragma once
@@ -34,7 +35,7 @@ class SnapshotReaders {
   void Stop() { stopped_ = true; }
 
   // Calls `then` when a snapshot of the whole prefix is read. REQUIRES: the cluster is whole.
-  void ReadAll(const Then& then);
+  void ReadAll(bool is_replicated, const Then& then);
 
   [[nodiscard]] uint32_t pages() const { return pages_; }
 
@@ -42,10 +43,11 @@ class SnapshotReaders {
   struct Snapshot;
   using SnapshotPtr = std::shared_ptr<Snapshot>;
 
-  void Take(const std::vector<KeyRange>& ranges, const Then& failed,
+  void Take(const std::vector<KeyRange>& ranges, bool is_replicated, const Then& failed,
             std::function<void(const SnapshotPtr&)> use);
   void Linger(const SnapshotPtr& snapshot, uint64_t scans);
   void Release(const Snapshot& snapshot);
+  void Renew(const Snapshot& snapshot);
   void ReadOn(const SnapshotPtr& snapshot, const node::ScanRequest& request, int64_t sum,
               const Then& then);
   [[nodiscard]] std::string JudgeEntry(const Snapshot& snapshot, node::ScanWant want,

@@ -160,5 +160,35 @@ TEST_F(KeptCutsTest, ReadingExtendsALifetimeExceptOnAFullDisk) {
   EXPECT_TRUE(HasSnapshot(young));
 }
 
+TEST_F(KeptCutsTest, ASnapshotThatIsReadAllTheTimeEndsAfterADay) {
+  const uint64_t id = TakeSnapshot();
+  for (Duration age = 30s; age < 24h; age += 30s) {
+    Pass(30s);
+    Read(id);
+  }
+  EXPECT_TRUE(HasSnapshot(id));
+  Pass(30s);
+  EXPECT_FALSE(HasSnapshot(id));
+}
+
+TEST_F(KeptCutsTest, TheStateAtAMarkIsKeptOnlyIfItsSnapshotWasInUseWithinAMinute) {
+  const auto is_kept = [this](uint64_t id) {
+    cuts_.KeepIfWanted(kP4, {id, state_});
+    return cuts_.FindOfSnapshot(id, kP4, state_->applied().index) != nullptr;
+  };
+  const uint64_t unknown = 1;
+  const uint64_t idle = 2;
+  const uint64_t released = 3;
+  const uint64_t wanted = 4;
+  Read(idle);
+  Pass(30s);
+  Read(released);
+  Read(wanted);
+  cuts_.Drop({&released, 1});
+  Pass(30s);
+  for (const uint64_t id : {unknown, idle, released}) EXPECT_FALSE(is_kept(id)) << id;
+  EXPECT_TRUE(is_kept(wanted));
+}
+
 }  // namespace
 }  // namespace kvd::node

@@ -238,9 +238,10 @@ TEST_F(PhasesTest, AMissingOrMalformedIntentIsDamage) {
 TEST(PhaseCodecTest, EveryPhaseComesBackAndNoneThatIsCutShort) {
   const Attempt attempt{kP5, Index{1} << 40U, 3};
   const Decision mismatch{.kind = Decision::Kind::kMismatch, .value = 4, .bytes = "key"};
-  for (const Phase& phase : std::vector<Phase>{
-           Prepare{attempt, {5, 6}}, Decide{attempt, {}, {{kP3, 7}}, {attempt}},
-           Decide{attempt, mismatch}, Finish{attempt, 8}, Forget{{attempt, attempt}}, Mark{9}}) {
+  for (const Phase& phase :
+       std::vector<Phase>{Prepare{attempt, {5, 6}}, Decide{attempt, {}, {{kP3, 7}}, {attempt}},
+                          Decide{attempt, mismatch}, Finish{attempt, 8}, Forget{{attempt, attempt}},
+                          Mark{9}, SnapshotMark{10}}) {
     const Command command{
         .mutation = Batch{{KeyWrite{.key = "k", .value = "v"}}}, .now = 1, .phase = phase};
     const std::string bytes = EncodeCommand(command);

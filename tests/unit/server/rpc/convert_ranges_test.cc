@@ -121,6 +121,18 @@ TEST_F(ConvertRangesTest, ACallTakesASnapshotOrReleasesOne) {
   EXPECT_THAT(Refused<pb::ScanRequest>("snapshot: 'x'"), HasSubstr("is damaged"));
 }
 
+TEST_F(ConvertRangesTest, ACallAsksForAReplicatedSnapshotOrRenewsOne) {
+  const auto take = Parsed<pb::SnapshotRequest>("ranges {} replicated: true");
+  EXPECT_TRUE(std::get<node::RangeRead>(Accepted(take)).is_replicated);
+  pb::SnapshotRequest renew;
+  renew.set_renew(node::EncodeSnapshotToken({5, 7, {{"a", "b"}}, {0, 300}}));
+  EXPECT_EQ(std::get<node::RangeRead>(Accepted(renew)),
+            (node::RangeRead{.ranges = {{{"a", "b"}, {}, 7}}, .renew = 5}));
+  for (const char* text : {"ranges {} renew: 'x'", "release: 'x' renew: 'x'"})
+    EXPECT_THAT(Refused<pb::SnapshotRequest>(text), HasSubstr("make two calls"));
+  EXPECT_THAT(Refused<pb::SnapshotRequest>("renew: 'x'"), HasSubstr("is damaged"));
+}
+
 TEST_F(ConvertRangesTest, WhatNodesSendEachOtherArrivesAsItWasSent) {
   const node::Age age{5, 6};
   const PartitionId to{7};
@@ -133,6 +145,10 @@ TEST_F(ConvertRangesTest, WhatNodesSendEachOtherArrivesAsItWasSent) {
                           false,
                           {to}},
            node::Errand{to, node::RangeHold{age, node::HoldPurpose::kSnapshot, ranges}},
+           node::ScanPart{.query = {.limit = 1, .view = node::RangeSnapshot{3}},
+           .partitions = {to},
+           .marks = {4}},
+           node::Errand{to, node::RangeHold{.age = age, .ranges = ranges, .replicated_as = 3}},
            node::Errand{to, node::RangeHold{age, node::HoldPurpose::kMoment, ranges}},
            node::Errand{to,
                         node::RangeHold{age, node::HoldPurpose::kCheck, ranges, {to, 8, 9}, true}},

@@ -73,7 +73,7 @@ TEST_P(RangeRulesTest, AnOwnerThatComesBackHasNoStateOfABrokenRound) {
   const std::string token = TokenOf(snapshot);
   EXPECT_EQ(ValuesIn(token), " first second");
   HandOver(world_.PartitionOfKey(ra_), kN3, kN1);
-  Expect(ValuesIn(token), "NOT_FOUND", " old second");
+  Expect(ValuesOf({.prefix = "r/", .snapshot_token = token}, kN1), " first second", " old second");
 }
 
 TEST_P(RangeRulesTest, AnOwnerThatIsDeposedUnawaresGivesNoSnapshot) {

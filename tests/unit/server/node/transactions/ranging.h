@@ -3,6 +3,7 @@
 // Threading: confined to the test.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -44,6 +45,20 @@ class Ranging : public Transacting {
   }
   std::string TakeSnapshot(const std::string& prefix = "r/") {
     return TokenOf(AskForSnapshot({prefix}));
+  }
+
+  std::string Renew(const std::string& bytes) {
+    const SnapshotToken token = DecodeSnapshotToken(bytes).value();
+    const RangeRead read{.ranges = {{token.ranges.front(), {}, token.cluster}}, .renew = token.id};
+    return world_.InTime(world_.Call(kN3, read));
+  }
+
+  void HandAllOverTo(NodeId node) {
+    world_.Pass(std::chrono::seconds(1));
+    const SetPreference prefer{{.node = world_.topology().Find(node)->card.name}};
+    ExpectWritten(world_.Call(node, Administer{prefer}));
+    (void)world_.PassUntil(
+        [&] { return world_.CountServedBy(node) == world_.topology().partitions(); });
   }
 
   // The page, or the refusal.

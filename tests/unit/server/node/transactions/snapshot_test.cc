@@ -146,6 +146,7 @@ TEST_F(RangeSnapshotTest, ATokenThatIsDamagedOrOfAnotherClusterIsRefused) {
   foreign.cluster += 2;
   EXPECT_THAT(ValuesIn(EncodeSnapshotToken(foreign)), is_refused);
   EXPECT_THAT(ReleaseSnapshot(foreign), is_refused);
+  EXPECT_THAT(Renew(EncodeSnapshotToken(foreign)), is_refused);
   EXPECT_EQ(ValuesIn(token), " a b");
 }
 
@@ -161,18 +162,37 @@ TEST_F(RangeSnapshotTest, AReleasedOneIsLostAtAllNodesAndMayBeReleasedAgain) {
   }
 }
 
-TEST_F(RangeSnapshotTest, ItLastsAMinuteAfterItsLastPageAndTenMinutesAtMost) {
+TEST_F(RangeSnapshotTest, ItLastsAMinuteAfterItsLastPageOrRenewal) {
   const std::string forgotten = TakeSnapshot();
   const std::string read = TakeSnapshot();
-  for (int i = 1; i < 12; ++i) {
+  const std::string renewed = TakeSnapshot();
+  for (int i = 1; i <= 13; ++i) {
     world_.Pass(50s);
     EXPECT_EQ(ValuesIn(read), " a b");
+    EXPECT_EQ(Renew(renewed), "ranges");
     if (i == 2) {
+      EXPECT_EQ(Renew(forgotten), "ranges");
       EXPECT_THAT(ValuesIn(forgotten), StartsWith("NOT_FOUND"));
     }
   }
-  world_.Pass(51s);
+  EXPECT_EQ(ValuesIn(renewed), " a b");
+  world_.Pass(61s);
   EXPECT_THAT(ValuesIn(read), AllOf(StartsWith("NOT_FOUND"), HasSubstr("take a new one")));
+}
+
+TEST_F(RangeSnapshotTest, AfterAHandoverPagesGoToTheFormerOwners) {
+  const std::string token = TakeSnapshot();
+  HandAllOverTo(kN3);
+  ExpectWritten(Transact({Set(ra_, "new"), Set(rb_, "new")}));
+  for (const NodeId node : world_.nodes())
+    EXPECT_EQ(ValuesOf({.prefix = "r/", .snapshot_token = token}, node), " a b") << node.value;
+}
+
+TEST_F(RangeSnapshotTest, APageReachesItsOwnerThroughARelay) {
+  const std::string token = TakeSnapshot();
+  world_.Cut(kN3, kN1);
+  world_.Pass(3s);
+  EXPECT_EQ(ValuesIn(token), " a b");
 }
 
 TEST_F(RangeSnapshotTest, AnOwnerThatDiesBetweenTwoPagesLosesIt) {
