@@ -17,6 +17,7 @@ kvd_module(server/node
           core/ranges.cc core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
           expiry/expiry.cc expiry/sweep_pace.cc
           locks/claim.cc locks/lock_table.cc
+          optimistic/optimistic_reader.cc optimistic/shard_lookups.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc
           repair/renewal_planner.cc repair/replica_checks.cc repair/verifier.cc

@@ -83,7 +83,7 @@ Instant Node::NextWakeAt() const {
                    parts.turns.NextWakeAt(), parts.system.NextWakeAt(), parts.expiry.NextWakeAt(),
                    parts.watches.NextWakeAt(), parts.transactions.NextWakeAt(),
                    parts.cuts.NextWakeAt(), parts.scans.rounds.NextWakeAt(),
-                   parts.verifier.NextWakeAt()});
+                   parts.lookups.NextWakeAt(), parts.verifier.NextWakeAt()});
 }
 
 Effects Node::TakeEffects(const std::function<void(Reads&)>& answer_at_once) {
@@ -270,6 +270,7 @@ void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> v
   NodeParts& parts = At(now);
   parts.backlog.OnDone(DiskBacklog::Kind::kRead, ticket.value);
   if (Holds::IsOfHold(ticket)) return parts.transactions.holds().OnRead(ticket, std::move(value));
+  if (ShardLookups::IsOfLookup(ticket.value)) return parts.lookups.OnRead(ticket, std::move(value));
   parts.gets.OnRead(ticket, std::move(value));
 }
 

@@ -54,14 +54,16 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
                          subrequests},
             .executor = {context, effects, peers, replicas, expiry, locks, cuts, bounds, roll_calls,
                          requests}},
+      lookups(context, effects, outbox, peers, replicas, digests, expiry, locks, bounds, stalls,
+              damage, LastNumber(context)),
       watches{.recent = {context, options.recent_event_bytes},
               .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
               .moments = {context, admission, routes, clocks, locks, transactions.barrier()},
               .clients = {context, effects, admission, subrequests, watches.moments}} {
-  requests.SetExecutors({&gets, &writes, &admin, &atomic_pages, &scans.executor, &watches.polls,
-                         &transactions.reader(), &transactions.cut_executor(), &transactions, &gets,
-                         &gets, &transactions.range_reader()},
-                        transactions.coordinator());
+  requests.SetExecutors(
+      {&gets, &writes, &admin, &atomic_pages, &scans.executor, &watches.polls, &reads,
+       &transactions.cut_executor(), &transactions, &gets, &gets, &transactions.range_reader()},
+      transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();
   effects.shard_mail = {};  // The other shards load the topology from disk.
@@ -185,8 +187,13 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
   }
   for (ScanBatch& batch : frame.scan_batches) scans.reader.Add(peer, std::move(batch));
   for (RollCall& message : frame.roll_calls) {
-    message.for_scans ? scans.indexes.OnMessage(peer, std::move(message))
-                      : roll_calls.OnMessage(peer, message);
+    if (!message.for_scans) {
+      roll_calls.OnMessage(peer, message);
+    } else if (message.is_answer && ShardLookups::IsOfLookup(message.number)) {
+      lookups.OnReadIndexes(peer, std::move(message));
+    } else {
+      scans.indexes.OnMessage(peer, std::move(message));
+    }
   }
   cuts.Renew(frame.cuts);
   cuts.Drop(frame.released_snapshots);
@@ -279,6 +286,7 @@ void NodeParts::Settle() {
     SettleReplicas();
     if (roll_calls.HasWork() && !replicas->HasEffects()) SettleRollCalls();
     if (scans.rounds.HasWork() && !replicas->HasEffects()) scans.rounds.Settle();
+    if (reads.HasWork() && !replicas->HasEffects()) reads.Settle();
     if (!log_sender.is_idle()) log_sender.Settle();
     if (!snapshots.is_idle()) snapshots.Settle();
     if (subrequests.HasWork()) subrequests.Settle();
@@ -289,7 +297,7 @@ void NodeParts::Settle() {
     watches.Settle();
   } while (replicas->HasEffects() || gets.MayConfirm() || scans.HasWork() || watches.HasWork() ||
            transactions.HasWork() || roll_calls.HasWork() || claims.HasWork() ||
-           subrequests.HasWork());
+           subrequests.HasWork() || reads.HasWork());
 }
 
 void NodeParts::SettleReplicas() {

@@ -4,6 +4,7 @@
 //                          Subrequests
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
 //   scans                  ScanService, AtomicPages, ReadBounds
+//   reads without locks    OptimisticReader, ShardLookups
 //   watches                WatchService
 //   transactions           LockTable, TransactionService with its ReadBarrier, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
@@ -39,6 +40,8 @@
 #include "server/node/heartbeats.h"
 #include "server/node/incidents.h"
 #include "server/node/locks/lock_table.h"
+#include "server/node/optimistic/optimistic_reader.h"
+#include "server/node/optimistic/shard_lookups.h"
 #include "server/node/options.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/cut_links.h"
@@ -163,6 +166,9 @@ struct NodeParts {
       {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, subrequests, gets},
       writes};
   AtomicPages atomic_pages{transactions.shard(), transactions.barrier(), bounds, scans.gatherer};
+  ShardLookups lookups;
+  OptimisticReader reads{options.optimistic_read_tries, context, effects, bounds, requests, lookups,
+                         transactions.reader()};
   WatchService watches;
   Incidents incidents;
   Heartbeats heartbeats{context, outbox,     peers,  replicas,       disk,  damage,

@@ -154,6 +154,7 @@ Counts Node::CountsAt(Instant now) const {
   parts.cuts.AddTo(counts);
   parts.watches.AddTo(counts);
   parts.transactions.AddTo(counts);
+  parts.reads.AddTo(counts);
   return counts;
 }
 

@@ -36,6 +36,9 @@ struct NodeOptions {
   // How long an operation waits for a majority that is not reachable before it is refused.
   Duration majority_timeout = std::chrono::milliseconds(200);
 
+  // How often an atomic read is tried without locks before it takes them.
+  uint32_t optimistic_read_tries = 2;
+
   // A node is stalled if a log write takes `stalled_after` longer than the commits of its peers, or
   // if its applier or a reader makes no progress for `data_stalled_after` plus twice the delay of
   // its peers. It then hands over all its leaderships, and accepts none for `stall_pause`.

@@ -36,6 +36,8 @@ struct NoteVisitor {
   void operator()(Confirmation& answer) const { parts.scans.confirmer.OnAnswer(std::move(answer)); }
   void operator()(Subrequest& request) const { parts.requests.OnSubrequest(std::move(request)); }
   void operator()(SubrequestResult& result) const { parts.subrequests.OnResult(std::move(result)); }
+  void operator()(KeyLookup& lookup) const { parts.lookups.Begin(std::move(lookup)); }
+  void operator()(KeyLookupResult& result) const { parts.reads.OnResult(std::move(result)); }
   void operator()(const TurnRequest& request) const { parts.turns.OnRequest(request); }
   void operator()(const TurnRelease& release) const { parts.turns.OnRelease(release); }
   void operator()(const TurnGrant& grant) const {

@@ -10,6 +10,10 @@ bool IsBroken(ReadRule /*rule*/) {
   return false;
 }
 
+bool IsBroken(LookupRule /*rule*/) {
+  return false;
+}
+
 bool IsBroken(RangeRule /*rule*/) {
   return false;
 }

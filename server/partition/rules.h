@@ -43,6 +43,15 @@ enum class ReadRule : uint8_t {
   kReaderNotesBounds,     // Each reader takes its own applied index as the bound.
 };
 
+// The same tests as ReadRule's "kBound" ones, but only in atomic reads of named keys.
+enum class LookupRule : uint8_t {
+  kIgnoresVersions,
+  kIgnoresRemovals,
+  kIgnoresExpiry,
+  kIgnoresIntents,
+  kNotesOwnBounds,  // Each shard takes its applied index after the read indexes as the bound.
+};
+
 enum class RangeRule : uint8_t {
   kNewKeyPassesHold,    // A hold of a range keeps no writer waiting, and none breaks it.
   kHoldFiles,           // A Release keeps the state of any hold of its age, also a late copy's.
@@ -80,6 +89,7 @@ enum class PartsRule : uint8_t {
 
 [[nodiscard]] bool IsBroken(TransactionRule rule);
 [[nodiscard]] bool IsBroken(ReadRule rule);
+[[nodiscard]] bool IsBroken(LookupRule rule);
 [[nodiscard]] bool IsBroken(RangeRule rule);
 [[nodiscard]] bool IsBroken(DamageRule rule);
 [[nodiscard]] bool IsBroken(PartsRule rule);

@@ -2,6 +2,7 @@
 """The Redis port on real processes: what deploy/manual/reference/redis.md promises."""
 
 import contextlib
+import functools
 import itertools
 import math
 import os
@@ -506,6 +507,21 @@ class StrictClusterTest(ClusterCase):
             ("getdel", f"order{i % 7}"))]
         self.assertEqual(self.connect().pipeline(*commands)[3::4],
                          [b"%d0" % (i + 1) for i in range(100)])
+
+    def test_reads_of_several_keys_need_no_locks(self):
+        client, keys = self.connect(), [f"unlocked{i}" for i in range(20)]
+        pipelines = [[("mget", *keys)], [("sunionstore", "unlocked", *keys)]]
+        if "strict" in self.SETTINGS:
+            pipelines.append([("get", key) for key in keys])
+
+        def is_served_without_locks(commands: list[tuple[str, ...]]) -> bool:
+            before = self.cluster.metric("n1", "kvd_node_optimistic_reads_total")
+            client.pipeline(*commands)
+            return self.cluster.metric("n1", "kvd_node_optimistic_reads_total") > before
+
+        for commands in pipelines:
+            await_that(f"{commands[0][0]} takes no lock",
+                       functools.partial(is_served_without_locks, commands))
 
     def test_only_the_strict_order_holds_between_keys(self):
         writer, reader = self.connect("n1"), self.connect("n2")

@@ -14,7 +14,7 @@ endforeach()
 
 add_library(kvd_simulation STATIC
   leftovers.cc oracle.cc simulation.cc sweep.cc wholeness.cc
-  actors/clients.cc actors/editors.cc actors/expiring_keys.cc actors/nemesis.cc actors/operator.cc actors/revoker.cc
+  actors/clients.cc actors/editors.cc actors/expiring_keys.cc actors/named_read.cc actors/nemesis.cc actors/operator.cc actors/revoker.cc
   actors/overload.cc actors/promoter.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   actors/silent_corruption.cc actors/fewer_replicas.cc actors/bankers.cc actors/snapshot_readers.cc

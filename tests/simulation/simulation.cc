@@ -62,6 +62,7 @@ std::string_view FaultFor(const RunOptions& options) {
       return "distance";
     case Sabotage::kLockedKeyExpires:
     case Sabotage::kHoldSkipsCatchUp:
+    case Sabotage::kLookupIgnoresExpiry:
       return "expiry";
     case Sabotage::kRenewBase:
       return "aged";
@@ -133,6 +134,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   if (breaks_ranges) FavourBank(swarm);
   swarm.reads_atomic_pages = draws_all || (options.sabotage >= Sabotage::kBoundIgnoresVersions &&
                                            options.sabotage <= Sabotage::kReaderNotesBounds);
+  swarm.reads_named_keys = draws_all || SabotageName(options.sabotage).starts_with("lookup-");
   if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts ||
       breaks_ranges) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;

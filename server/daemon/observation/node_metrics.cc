@@ -96,6 +96,13 @@ void AddTransactions(MetricsPage& page, const node::Counts& counts) {
       "kvd_node_transaction_yields_total",
       "Times that a transaction began again, because an older request wanted a key of it.",
       counts.transaction_yields);
+  page.AddCounter(
+      "kvd_node_optimistic_reads_total",
+      "Atomic reads of named keys that this node served from its replicas, without locks.",
+      counts.optimistic_reads);
+  page.AddCounter("kvd_node_optimistic_read_fallbacks_total",
+                  "Atomic reads of named keys that had to lock them at their owners instead.",
+                  counts.optimistic_read_fallbacks);
   const node::LockLoad& locks = counts.locks;
   page.AddGauge("kvd_node_intents",
                 "Parts of transactions that lock keys in partitions owned here.", locks.intents);

@@ -69,6 +69,10 @@ struct Counts {
   uint64_t transactions = 0;        // Committed over several partitions, with their home here.
   uint64_t transaction_yields = 0;  // Attempts that were aborted for an older request.
   LockLoad locks;
+
+  // Atomic reads of named keys that were served without locks, and those that had to take them.
+  uint64_t optimistic_reads = 0;
+  uint64_t optimistic_read_fallbacks = 0;
 };
 
 inline void Merge(Counts& first, const Counts& other) {
@@ -99,6 +103,8 @@ inline void Merge(Counts& first, const Counts& other) {
   first.transactions += other.transactions;
   first.transaction_yields += other.transaction_yields;
   first.locks.Add(other.locks);
+  first.optimistic_reads += other.optimistic_reads;
+  first.optimistic_read_fallbacks += other.optimistic_read_fallbacks;
   first.late = std::max(first.late, other.late);
   first.expired += other.expired;
   first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);

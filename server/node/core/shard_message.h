@@ -13,6 +13,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/node/core/key_lookup.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/outvoted.h"
 #include "server/node/core/scan_work.h"
@@ -107,6 +108,8 @@ using ShardRoutes = NoteRoutes<
     NoteRoute<Confirmation, Receiver::kNamed, Delivery::kAfterTopology>,
     NoteRoute<Subrequest, Receiver::kNamed, Delivery::kAtOnce>,
     NoteRoute<SubrequestResult, Receiver::kNamed, Delivery::kAfterTopology>,
+    NoteRoute<KeyLookup, Receiver::kNamed, Delivery::kAtOnce>,
+    NoteRoute<KeyLookupResult, Receiver::kNamed, Delivery::kAfterTopology>,
     NoteRoute<TurnRequest, Receiver::kFirst, Delivery::kAfterTopology>,
     NoteRoute<TurnGrant, Receiver::kNamed, Delivery::kAfterTopology>,
     NoteRoute<TurnRelease, Receiver::kFirst, Delivery::kAfterTopology>>;

@@ -113,7 +113,7 @@ bool ReadIndexes::IsWitnessed(NodeId owner, const RollCall& answer) {
   });
 }
 
-std::optional<std::vector<Commit>> ReadIndexes::Collect() {
+std::optional<std::vector<Commit>> ReadIndexes::Collect(std::span<const PartitionId> only) {
   const Shard& shard = context_.shard;
   const uint32_t partitions = context_.topology->partitions();
   std::vector<Commit> commits((partitions + shard.count - 1 - shard.index) / shard.count);
@@ -133,6 +133,11 @@ std::optional<std::vector<Commit>> ReadIndexes::Collect() {
   for (const LocalReplica* leader : replicas_->led().all()) {
     const raft::Replica& replica = leader->raft();
     note({leader->partition(), replica.term(), replica.ReadIndexIf(follows).value_or(0)});
+  }
+  if (!only.empty()) {
+    const std::vector<Commit> all = std::exchange(commits, {});
+    commits.reserve(only.size());
+    for (const PartitionId partition : only) commits.push_back(all[partition.value / shard.count]);
   }
   if (std::ranges::count(commits, Index{0}, &Commit::index) > 0) return std::nullopt;
   return commits;

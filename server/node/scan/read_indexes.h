@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -48,8 +49,9 @@ class ReadIndexes {
   // Replaces the previous question. `number` is unique, even across restarts.
   void Ask(uint64_t number, const std::vector<NodeId>& peers);
 
-  // The read index of every partition, in their order; nullopt if one has no confirmed owner.
-  [[nodiscard]] std::optional<std::vector<Commit>> Collect();
+  // The read indexes of the partitions `only`, or of all if that list is empty, in their order.
+  // Returns nullopt if one of them has no confirmed owner.
+  [[nodiscard]] std::optional<std::vector<Commit>> Collect(std::span<const PartitionId> only);
 
  private:
   [[nodiscard]] RollCall AnswerTo(NodeId peer, RollCall question);

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "server/node/core/shard.h"
+#include "server/node/replicas/group_members.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -13,6 +14,13 @@ void ShardConfirmer::OnOrder(const ConfirmOrder& order) {
   if (!replicas_) return Reply({order.number}, {.has_failed = true});
   if (order.commits.empty()) return waiting_.push_back(order.number);
   Apply({order.number}, order.commits);
+}
+
+void ShardConfirmer::ConfirmOnly(uint64_t number, std::span<const PartitionId> partitions) {
+  ++unanswered_;
+  if (waiting_.empty()) waiting_for_.assign(context_.topology->partitions(), false);
+  waiting_.push_back(number);
+  for (const PartitionId partition : partitions) waiting_for_[partition.value] = true;
 }
 
 bool ShardConfirmer::CanAdvance() const {
@@ -35,7 +43,7 @@ void ShardConfirmer::Settle() {
   if (asking_.empty() && !waiting_.empty()) AskPeers();
   if (asking_.empty()) return;
   if (indexes_.is_answered()) {
-    const auto commits = indexes_.Collect();
+    const auto commits = indexes_.Collect(asking_for_);
     if (commits) return Apply(std::exchange(asking_, {}), *commits);  // Changes replicas.
   } else if (context_.now < asking_until_) {
     return;
@@ -47,10 +55,41 @@ void ShardConfirmer::Settle() {
 void ShardConfirmer::AskPeers() {
   asking_.swap(waiting_);
   asking_until_ = context_.now + kIndexTimeout + 2 * replicas_->longest_round_trip();
-  std::vector<NodeId> reachable = peers_->ids();
+  asking_for_.clear();
+  for (uint32_t p = 0; p < waiting_for_.size(); ++p) {
+    if (waiting_for_[p]) asking_for_.push_back(PartitionId{p});
+  }
+  std::vector<NodeId> reachable = asking_for_.empty() ? peers_->ids() : PeersToAsk();
   std::erase_if(reachable, [this](NodeId peer) { return !peers_->IsReachable(peer); });
   indexes_.Ask(next_question_, reachable);
   next_question_ += context_.shard.count;
+}
+
+// The owners of `asking_for_`, and the further voters that each group needs for a majority.
+std::vector<NodeId> ShardConfirmer::PeersToAsk() const {
+  std::vector<NodeId> nodes = {context_.self};
+  const auto is_asked = [&](const raft::ReplicaDescriptor& voter) -> Index {
+    return std::ranges::find(nodes, voter.node) != nodes.end() ? 1 : 0;
+  };
+  for (const PartitionId partition : asking_for_) {
+    const raft::Replica* replica = replicas_->Find(partition);
+    const auto leader = replica != nullptr ? replica->leader() : std::nullopt;
+    if (!leader) return peers_->ids();
+    if (is_asked(*leader) == 0) nodes.push_back(leader->node);
+  }
+  const auto distance_to = [this](NodeId peer) { return peers_->DistanceTo(peer); };
+  for (const PartitionId partition : asking_for_) {
+    if (nodes.size() >= context_.topology->members.size()) break;
+    const raft::Replica& replica = *replicas_->Find(partition);
+    if (replica.configuration().MajorityIndex(is_asked) != 0) continue;
+    const bool leads = replica.role() == raft::Role::kLeader;
+    for (const raft::ReplicaDescriptor& voter :
+         leads ? NearestMajority(replica, distance_to) : replica.configuration().All()) {
+      if (is_asked(voter) == 0) nodes.push_back(voter.node);
+    }
+  }
+  std::erase(nodes, context_.self);
+  return nodes;
 }
 
 // Whether a sound replica here has applied `commit`, or should do so soon.

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,11 @@ class ShardConfirmer {
 
   void OnOrder(const ConfirmOrder& order);
 
+  // An order for only some partitions of this shard. It involves no peer that they do not need. Its
+  // Confirmation also covers the partitions of the orders that have shared its question.
+  // REQUIRES: the node has a topology, `partitions` is not empty, and OnOrder() is never called.
+  void ConfirmOnly(uint64_t number, std::span<const PartitionId> partitions);
+
   // These include the work of `indexes`.
   // REQUIRES of Settle(): the replicas have not changed since Replicas::Collect().
   void Settle();
@@ -70,6 +76,7 @@ class ShardConfirmer {
   [[nodiscard]] bool CanRead(const Commit& commit) const;
   [[nodiscard]] bool IsApplied(const Commit& commit) const;
   void AskPeers();
+  [[nodiscard]] std::vector<NodeId> PeersToAsk() const;
   void Apply(Orders orders, const std::vector<Commit>& commits);
   [[nodiscard]] bool TryFinish(Applying& applying);
   void Reply(const Orders& orders, Confirmation answer);
@@ -83,6 +90,9 @@ class ShardConfirmer {
 
   Orders waiting_;  // For the next question: an earlier one may miss a write that they must see.
   Orders asking_;
+  // The partitions that these two lists name, by number and in order. Empty means all.
+  std::vector<bool> waiting_for_;
+  std::vector<PartitionId> asking_for_;
   Instant asking_until_;
   std::vector<Applying> applying_;  // Each has an unapplied commit.
   uint64_t unanswered_ = 0;         // The orders in these three lists.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/bytes.h"
+#include "tests/simulation/actors/named_read.h"
 #include "tests/simulation/rules/moments.h"
 
 namespace kvd::simulation {
@@ -46,10 +47,19 @@ void AtomicPageReaders::ReadBesideWriters(const Then& then) {
 }
 
 void AtomicPageReaders::ReadRepeatedly(uint64_t times, const Then& then) {
-  Read(kBusyPrefix, [this, times, then](bool has_worked) {
+  const Then go_on = [this, times, then](bool has_worked) {
     if (has_worked && times > 1) return ReadRepeatedly(times - 1, then);
     then(has_worked);
-  });
+  };
+  const Swarm& swarm = around_.swarm;
+  if (!swarm.reads_named_keys || (swarm.reads_atomic_pages && random_.Below(2) == 0)) {
+    return Read(kBusyPrefix, go_on);
+  }
+  std::vector<std::string> keys;
+  for (uint64_t key = random_.Below(kBusyKeys / 2); key < kBusyKeys; ++key) {
+    keys.push_back(fmt::format("{}{}", kBusyPrefix, key));
+  }
+  ReadNamedKeys(around_, calls_, kBusyPrefix, keys, go_on);
 }
 
 node::KeyWrite AtomicPageReaders::DrawWrite(uint64_t key, uint64_t kind) {

@@ -23,6 +23,7 @@ class AtomicPageReaders {
   void Read(const std::string& prefix, const Then& then);
 
   // Has a few clients read a prefix of this class while others write it in all possible ways.
+  // Some of the reads name its keys instead.
   void ReadBesideWriters(const Then& then);
 
   // Judges a page that was asked for at step `began`, if it claims to be atomic.

@@ -43,8 +43,8 @@ Bankers::Bankers(const Surroundings& around, TransactionCalls::Machines& machine
   }
   habits_.insert(habits_.end(), 4, &Bankers::WritePass);
   habits_.insert(habits_.end(), 4, &Bankers::Browse);
-  if (!around.swarm.reads_atomic_pages) return;
-  habits_.insert(habits_.end(), 8, &Bankers::ReadAtomicPage);
+  if (!around.swarm.reads_atomic_pages && !around.swarm.reads_named_keys) return;
+  if (around.swarm.reads_atomic_pages) habits_.insert(habits_.end(), 8, &Bankers::ReadAtomicPage);
   habits_.insert(habits_.end(), size_t{2} << (2 * random_.Below(3)), &Bankers::ReadBesideWriters);
 }
 

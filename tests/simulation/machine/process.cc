@@ -123,6 +123,7 @@ node::Node::Options Process::NodeOptions() {
   if (swarm.pauses_heartbeats) options.peers.few_members = 0;
   options.recent_event_bytes = swarm.recent_event_bytes;
   for (const auto& shard : machines_) options.recent_changes.push_back(shard.changes());
+  if (!swarm.reads_named_keys) options.optimistic_read_tries = 0;
   options.stall_pause = swarm.stall_pause;
   options.system.reconciles = !swarm.steps.strikes();  // The oracle says who is where.
   options.system.removal.remove_after = swarm.remove_after;

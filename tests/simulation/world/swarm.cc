@@ -301,7 +301,7 @@ struct Named {
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
                partition::ReadRule, partition::DamageRule, partition::PartsRule,
-               partition::RangeRule, resp::PortRule>
+               partition::LookupRule, partition::RangeRule, resp::PortRule>
       rule = {};
 };
 
@@ -427,6 +427,16 @@ constexpr std::array kNames = {
           partition::ReadRule::kScanSkipsApplying},
     Named{Sabotage::kReaderIgnoresGate, "reader-ignores-gate", kReconfigure,
           partition::ReadRule::kReaderIgnoresGate},
+    Named{Sabotage::kLookupIgnoresVersions, "lookup-ignores-versions", kFaultsAlone,
+          partition::LookupRule::kIgnoresVersions},
+    Named{Sabotage::kLookupIgnoresRemovals, "lookup-ignores-removals", kFaultsAlone,
+          partition::LookupRule::kIgnoresRemovals},
+    Named{Sabotage::kLookupIgnoresExpiry, "lookup-ignores-expiry", kFaultsAlone,
+          partition::LookupRule::kIgnoresExpiry},
+    Named{Sabotage::kLookupIgnoresIntents, "lookup-ignores-intents", kFaultsAlone,
+          partition::LookupRule::kIgnoresIntents},
+    Named{Sabotage::kLookupNotesOwnBounds, "lookup-notes-own-bounds", kFaultsAlone,
+          partition::LookupRule::kNotesOwnBounds},
     Named{Sabotage::kRenewUnverified, "renew-unverified", kFaultsAlone,
           partition::DamageRule::kRenewUnverified},
     Named{Sabotage::kRenewOutOfTurn, "renew-out-of-turn", kFaultsAlone,
@@ -566,6 +576,10 @@ bool kvd::partition::IsBroken(TransactionRule rule) {
 }
 
 bool kvd::partition::IsBroken(ReadRule rule) {
+  return simulation::broken_rule == simulation::Rule(rule);
+}
+
+bool kvd::partition::IsBroken(LookupRule rule) {
   return simulation::broken_rule == simulation::Rule(rule);
 }
 

@@ -83,6 +83,7 @@ struct Swarm {
   bool transacts = false;
   uint32_t bank_operations = 0;     // See Bankers. With any, some watches are atomic.
   bool reads_atomic_pages = false;  // The Bankers do that too. See AtomicPageReaders.
+  bool reads_named_keys = false;    // They also do that, and nodes try it without locks.
   bool has_parts = false;
   bool stages_parts = false;     // Editors stage changes, and the Redis port also small commits.
   uint64_t draft_ms = 0;         // How long a draft lasts.
@@ -288,6 +289,11 @@ enum class Sabotage : uint8_t {
   kBoundIgnoresExpiry,
   kBoundIgnoresIntents,
   kReaderNotesBounds,
+  kLookupIgnoresVersions,
+  kLookupIgnoresRemovals,
+  kLookupIgnoresExpiry,
+  kLookupIgnoresIntents,
+  kLookupNotesOwnBounds,
   kUpdateIgnoresMoment,
 
   // Rules of server/topology/rules.h.

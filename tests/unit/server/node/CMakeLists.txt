@@ -5,7 +5,8 @@ kvd_test(node_test
           damage_test.cc expiry_test.cc failover_test.cc
           feature_level_test.cc first_index_test.cc forwarding_test.cc founding_test.cc
           frames_test.cc frugality_test.cc heartbeat_pauses_test.cc job_watch_test.cc
-          kept_cuts_test.cc key_tags_test.cc mixed_shards_test.cc scan_rounds_test.cc
+          kept_cuts_test.cc key_tags_test.cc mixed_shards_test.cc optimistic_read_test.cc
+          scan_rounds_test.cc
           liveness_reports_test.cc machine.cc membership_test.cc operations_test.cc ownership_test.cc
           peer_incarnations_test.cc peers_test.cc read_partition_test.cc recovery_test.cc
           relay_test.cc replica_registry_test.cc replicas_test.cc replication_test.cc

@@ -26,7 +26,9 @@ class MixedShardsTest : public ::testing::Test {
   static constexpr size_t kKeys = 40;
 
   void Start(const std::vector<uint32_t>& shards) {
-    const World plan(World::Options{.nodes = static_cast<uint8_t>(shards.size()), .linked = false});
+    const World plan(World::Options{.nodes = static_cast<uint8_t>(shards.size()),
+                                    .linked = false,
+                                    .reads_optimistically = true});
     placement_ = plan.topology().key_placement();
     for (const NodeId id : plan.nodes()) {
       storage::MemoryStore& store = stores_[id];
@@ -234,6 +236,22 @@ TEST_F(MixedShardsTest, ReadIndexesCountOnlyIfEveryShardOfAWitnessFollows) {
   ExpectOwnersToServeIf([](RollCall& answer) {
     for (Witness& witness : answer.witnesses) ++witness.following;
   });
+}
+
+TEST_F(MixedShardsTest, EachShardReadsItsKeysOfAnAtomicReadWithoutLocks) {
+  Start({1, 2, 3});
+  AtomicRead read;
+  for (size_t i = 0; i < kKeys; ++i) read.keys.push_back(std::to_string(i));
+  for (const auto& [id, shards] : nodes_) {
+    std::string expected = "values";
+    for (const std::string& key : read.keys) {
+      const std::string value = key + "@" + std::to_string(id.value);
+      (void)CallByKey(kN1, Command{.mutation = Put{.key = key, .value = value}});
+      expected += " " + value;
+    }
+    EXPECT_EQ(Show(CallByKey(id, read).result), expected);
+  }
+  EXPECT_EQ(Sum(&Counts::optimistic_reads), 3U);
 }
 
 TEST_F(MixedShardsTest, FollowersServeStaleReadsAndKnowTheirAge) {

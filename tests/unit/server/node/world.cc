@@ -141,6 +141,7 @@ Node::Options World::OptionsOf(NodeId node) const {
     options.founding.peers.push_back({member.card.name, member.card.peer_address});
   }
   options.limits = options_.limits;
+  if (!options_.reads_optimistically) options.optimistic_read_tries = 0;
   options.recent_event_bytes = options_.recent_event_bytes;
   return options;
 }

@@ -70,6 +70,7 @@ class World {
     uint64_t transfer_bytes_per_second = 16U << 20U;
     bool has_zones = true;  // Each node is alone in a zone, and so is never removed automatically.
     bool key_tags = true;   // False in a cluster that was founded below feature level 3.
+    bool reads_optimistically = false;  // Otherwise every atomic read locks its keys.
   };
 
   explicit World(const Options& options);

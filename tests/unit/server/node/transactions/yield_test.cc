@@ -61,6 +61,10 @@ bool kvd::partition::IsBroken(ReadRule /*rule*/) {
   return false;
 }
 
+bool kvd::partition::IsBroken(LookupRule /*rule*/) {
+  return false;
+}
+
 bool kvd::partition::IsBroken(DamageRule /*rule*/) {
   return false;
 }
