@@ -34,7 +34,7 @@ kvd_module(server/resp
           session/accounting.cc session/subscriber.cc session/walks.cc
           session/cursors.cc session/key_counter.cc session/script_command.cc
           session/script_store.cc session/master_election.cc session/slow_commands.cc
-          session/listing_turns.cc session/wait.cc
+          session/listing_turns.cc session/wait.cc session/walk_snapshot.cc
           tasks/backend.cc tasks/listed_ranges.cc tasks/memory_pool.cc tasks/task.cc
           types/any_members.cc types/elements.cc types/hashes.cc types/lists.cc types/pops.cc
           types/hyperloglog.cc types/hyperloglog_commands.cc

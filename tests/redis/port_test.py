@@ -501,6 +501,24 @@ class StrictClusterTest(ClusterCase):
         with ThreadPoolExecutor(len(clients)) as pool:
             self.assertCountEqual(itertools.chain(*pool.map(call, range(100))), range(1, 201))
 
+    def test_keys_and_dbsize_show_no_half_of_a_rename(self):
+        writer, reader = self.connect("n1"), self.connect("n2")
+        self.assertEqual([writer("select", 7), reader("select", 7)], ["OK"] * 2)
+        self.assertEqual(writer("set", "a", ""), "OK")
+
+        def rename(stop):
+            while not stop.is_set():
+                writer("rename", "a", "z")
+                writer("rename", "z", "a")
+
+        # The first size fits one page, and the second needs a snapshot.
+        for size in (100, 11_000):
+            filler = (word for i in range(size - 1) for word in (f"m{i}", ""))
+            self.assertEqual(writer("mset", *filler), "OK")
+            with self.subTest(size), meanwhile(rename):
+                for _ in range(10):
+                    self.assertEqual([reader("dbsize"), len(reader("keys", "*"))], [size] * 2)
+
     def test_commands_on_one_key_take_effect_in_their_order(self):
         commands = [words for i in range(100) for words in (
             ("set", f"order{i % 7}", i), ("incr", f"order{i % 7}"), ("append", f"order{i % 7}", 0),

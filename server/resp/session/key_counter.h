@@ -1,8 +1,8 @@
-// Counts keys for DBSIZE, with one shared scan for all callers that count the same range.
+// Counts the keys of a database that is too large for one page, for DBSIZE. It goes through the
+// partitions one by one, which moves no keys between nodes.
 //
-// The scan goes through the partitions in a circle. A caller joins when the next partition begins,
-// and leaves after one full turn. Every page of its count is thus read after it has asked, so it
-// sees all earlier writes. The scan stops when it has no caller.
+// The callers that arrive during a count share the next one. Every page of a caller's count is thus
+// read after it has asked, so it sees all earlier writes. A count stops when it has no caller.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
@@ -15,6 +15,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "common/key_range.h"
+#include "server/resp/session/walk_snapshot.h"
 #include "server/resp/tasks/backend.h"
 #include "server/resp/tasks/task.h"
 
@@ -26,36 +27,42 @@ class KeyCounter {
 
   explicit KeyCounter(Backend& backend) : backend_(backend) {}
 
-  // Calls `counted` with an integer or an error, never within this call. After each page, the count
-  // fails if `task` is cancelled or its caller may not read `range`.
+  // Calls `counted` with an integer or an error, never within this call. With `is_atomic`, the keys
+  // are counted in a snapshot. After each page, the count fails if `task` is cancelled or its
+  // caller may not read the database.
   // REQUIRES: the cluster is known; `task` lives until `counted` is called.
-  void Count(const Task& task, uint32_t database, const KeyRange& range, Counted counted);
+  void Count(const Task& task, uint32_t database, bool is_atomic, Counted counted);
 
  private:
   struct Member {
     const Task* task;
     Counted counted;
-    bool has_joined = false;
-    uint32_t partitions = 0;  // Those that it has counted in full.
+  };
+
+  struct SharedCount {
+    uint32_t database;
+    bool is_atomic;
+    WalkSnapshot snapshot;
+    std::vector<Member> members = {};
+    std::vector<Member> waiting = {};      // They have asked after this count began.
+    std::vector<KeyRange> uncounted = {};  // The last one is being counted.
     uint64_t keys = 0;
   };
+  using CountAt = std::list<SharedCount>::iterator;
+  using OnPage = absl::AnyInvocable<void(const node::ScanPage&)>;
 
-  struct SharedScan {
-    uint32_t database;
-    KeyRange range;
-    uint32_t partition = 0;
-    std::vector<Member> members = {};
-  };
-  using ScanAt = std::list<SharedScan>::iterator;
-
-  void BeginPartition(ScanAt scan);
-  void Fetch(ScanAt scan, std::string start);
-  void OnPage(ScanAt scan, node::Result result);
-  [[nodiscard]] std::optional<Reply> ReplyTo(const Member& member, const KeyRange& range);
+  void Begin(CountAt count);
+  void ChooseRanges(CountAt count);
+  void CountNextRangeInOrder(CountAt count);
+  void CountPartition(CountAt count, PartitionId partition, std::string start);
+  void EndRange(CountAt count);
+  void Fetch(CountAt count, node::ScanRequest request, OnPage on_page);
+  void DismissLeavers(uint32_t database, std::vector<Member>& members);
+  void End(CountAt count, const Reply& reply);
   void Answer(Member& member, Reply reply);
 
   Backend& backend_;
-  std::list<SharedScan> scans_;
+  std::list<SharedCount> counts_;
 };
 
 }  // namespace kvd::resp

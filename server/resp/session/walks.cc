@@ -17,6 +17,7 @@
 #include "server/resp/commands/scan_options.h"
 #include "server/resp/session/database_scan.h"
 #include "server/resp/session/flush.h"
+#include "server/resp/session/walk_snapshot.h"
 
 namespace kvd::resp {
 
@@ -69,6 +70,17 @@ class Walk : public std::enable_shared_from_this<Walk> {
   }
 
   [[nodiscard]] bool is_for_script() const { return listed_ > 0; }
+
+  // Scripts, and transactions that write, have their listings checked by their commits instead.
+  [[nodiscard]] bool wants_one_state() const { return !is_for_script() && !task_.listed_ranges; }
+
+  // Most ranges fit this page, which spares them a snapshot. Below feature level 11 the response is
+  // not atomic, and the walk goes on with plain pages.
+  void FetchFirstPage(OnPage on_page) {
+    request_.atomic = wants_one_state();
+    if (request_.atomic) request_.limit = node::kMaxScanLimit;
+    Fetch(on_page);
+  }
 
   void BeginIn(uint32_t database) {
     database_ = database;
@@ -132,6 +144,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     backend_.Ask(task_.caller, std::get<node::Scan>(std::move(scan)),
                  [self = shared_from_this(), then = std::move(then)](node::Result result) mutable {
                    if (const auto* refusal = std::get_if<Refusal>(&result)) {
+                     if (self->snapshot_.ShouldRetake(*refusal)) return self->ListFromSnapshot();
                      return self->Fail(*refusal);
                    }
                    then(std::get<ScanPage>(result));
@@ -149,6 +162,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void Fail(const Refusal& refusal) { End(ErrorOf(refusal)); }
 
   void End(Reply reply) {
+    snapshot_.Release();
     const bool is_queued = task_.kind == Task::Kind::kExec;
     if ((is_queued || is_for_script()) && !reply.is_error()) {
       task_.walked.push_back(std::move(reply));
@@ -181,7 +195,25 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (!match) return End(PatternTooLong());
     options_.match = *std::move(match);
     request_.prefix += options_.match.prefix();
-    FetchKeys();
+    FetchFirstPage(&Walk::OnFirstPageOfKeys);
+  }
+
+  void OnFirstPageOfKeys(ScanPage& page) {
+    request_.atomic = false;
+    page.is_atomic && !page.next.empty() ? ListFromSnapshot() : OnPageOfKeys(page);
+  }
+
+  // Begins KEYS again, with a new snapshot.
+  void ListFromSnapshot() {
+    for (const Reply& name : found_.items) found_bytes_ -= sizeof(Reply) + name.text.size();
+    found_ = Reply::Array();
+    request_.start.clear();
+    snapshot_.Take(KeyRange::OfPrefix(request_.prefix),
+                   [self = shared_from_this()](std::optional<Refusal> refusal) {
+                     if (refusal) return self->Fail(*refusal);
+                     self->request_.snapshot_token = self->snapshot_.token();
+                     self->FetchKeys();
+                   });
   }
 
   void OnPageOfKeys(ScanPage& page) {
@@ -210,38 +242,17 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   // A few keys are on one page of all partitions, which spares asking each partition. A count that
   // a commit checks goes on with such pages, because a check is made of them.
-  void StartCount(const Words& /*words*/) { Fetch(&Walk::OnPageOfCount); }
+  void StartCount(const Words& /*words*/) { FetchFirstPage(&Walk::OnPageOfCount); }
 
   void OnPageOfCount(ScanPage& page) {
     count_ += page.entries.size();
     if (page.next.empty()) return End(Reply::Integer(count_));
     if (is_recording()) return Fetch(&Walk::OnPageOfCount);
-    count_ = 0;
-    uncounted_ = {KeyRange::OfPrefix(request_.prefix)};
-    if (database_ != 0) return CountNextRange();
-    request_ = {.start = FurtherDatabases().start,
-                .end = FurtherDatabases().end,
-                .limit = 1,
-                .want = ScanWant::kKeys};
-    Ask([this](ScanPage& further) {
-      if (!further.entries.empty() || !further.next.empty()) {
-        uncounted_ = {{.end = FurtherDatabases().start}, {.start = FurtherDatabases().end}};
-      }
-      CountNextRange();
-    });
-  }
-
-  void CountNextRange() {
-    if (uncounted_.empty()) return End(Reply::Integer(count_));
     if (!backend_.cluster().is_known()) return Fail(ClusterIsUnknown());
     // A count holds no keys. With its share, it would keep further callers from joining the scan.
     if (found_bytes_ == 0) memory_.Release(task_.walk_memory);
-    counter_.Count(task_, database_, uncounted_.back(), [self = shared_from_this()](Reply counted) {
-      if (counted.is_error()) return self->End(std::move(counted));
-      self->count_ += static_cast<uint64_t>(counted.number);
-      self->uncounted_.pop_back();
-      self->CountNextRange();
-    });
+    counter_.Count(task_, database_, page.is_atomic,
+                   [self = shared_from_this()](Reply counted) { self->End(std::move(counted)); });
   }
 
   void StartScan(const Words& words) {
@@ -375,7 +386,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   std::vector<Call>::iterator next_ = task_.calls.begin();
   size_t listed_ = 0;  // The listings that have begun.
   uint32_t database_ = 0;
-  std::vector<KeyRange> uncounted_;  // DBSIZE is at the last one.
+  WalkSnapshot snapshot_{backend_};
   node::ScanRequest request_;
   ScanOptions options_{.match = {}};
   Reply found_;

@@ -173,6 +173,7 @@ TEST_F(CommandsTest, ARefusedChangeOfAPartLosesNoString) {
 class WalksTest : public Talking {
  protected:
   WalksTest() {
+    backend_.max_atomic_keys = 1000;
     for (int i = 0; i < kKeys; ++i) backend_.Put("k" + std::to_string(i), "v");
   }
 
@@ -263,7 +264,9 @@ TEST_F(WalksTest, AWalkEndsWithItsConnection) {
     BeginWalk(leaver, lines, 2);
     leaver.Close();
     Settle();
-    EXPECT_EQ(backend_.served.size(), 3U) << lines;
+    std::erase(backend_.served, "drop");
+    EXPECT_LE(backend_.served.size(), 3U) << lines;
+    EXPECT_TRUE(backend_.range_snapshots.empty()) << lines;
     EXPECT_EQ(commons_.walk_memory.bytes() + commons_.running_bytes, 0U) << lines;
   }
 }
@@ -286,7 +289,8 @@ TEST_F(WalksTest, AClientThatHasOnlyEndedItsSendingGetsItsCount) {
 TEST_F(WalksTest, CountsShareOneScanThatOutlivesItsFirstCaller) {
   uint32_t pages = 0;
   backend_.before = [&](const node::Operation& operation) -> std::optional<Refusal> {
-    if (std::get<node::Scan>(operation).partition) ++pages;
+    const auto* scan = std::get_if<node::Scan>(&operation);
+    if (scan != nullptr && scan->partition) ++pages;
     return std::nullopt;
   };
   Say("DBSIZE");
@@ -318,6 +322,62 @@ TEST_F(WalksTest, EachCallerOfASharedCountNeedsTheRightUntilItsEnd) {
   Settle();
   EXPECT_THAT(Heard(limited), StartsWith("-NOPERM"));
   EXPECT_EQ(Heard(session_), ":2500");
+}
+
+TEST_F(WalksTest, KeysAndDbsizeOfAShortRangeTakeOnePage) {
+  backend_.max_atomic_keys = node::kMaxScanLimit;
+  EXPECT_EQ(Say("DBSIZE"), ":2500");
+  EXPECT_THAT(backend_.served, ElementsAre("scan"));
+  backend_.served.clear();
+  EXPECT_THAT(Say("KEYS *"), StartsWith("*2500 "));
+  EXPECT_THAT(backend_.served, ElementsAre("scan"));
+}
+
+// A transaction renames a key before each operation, from one end of the range to the other.
+class WalksBesideRenamesTest : public WalksTest {
+ protected:
+  WalksBesideRenamesTest() {
+    FillFirstPartition("large", 12'000);
+    backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
+      backend_.keys.erase(backend_.keys.begin());
+      backend_.Put("z" + std::to_string(++renames_), "v");
+      const auto* scan = std::get_if<node::Scan>(&operation);
+      const bool is_later_page = scan != nullptr && scan->query.range.start > "large";
+      if (is_later_page && losses_ > 0) {
+        --losses_;
+        backend_.range_snapshots.clear();
+      }
+      return std::nullopt;
+    };
+  }
+
+  int renames_ = 0;
+  int losses_ = 0;  // How many more snapshots are lost after their first page.
+};
+
+TEST_F(WalksBesideRenamesTest, KeysAndDbsizeOfALongRangeShowOneState) {
+  EXPECT_THAT(Say("KEYS *").substr(0, 7), "*14500 ");
+  EXPECT_EQ(Say("DBSIZE"), ":14500");
+  EXPECT_THAT(Say("MULTI\nDBSIZE\nEXEC"), EndsWith(":14500"));
+  EXPECT_TRUE(backend_.range_snapshots.empty());
+}
+
+TEST_F(WalksBesideRenamesTest, AWalkThatLosesItsSnapshotBeginsAgainAFewTimes) {
+  losses_ = 2;
+  EXPECT_THAT(Say("KEYS *").substr(0, 7), "*14500 ");
+  EXPECT_EQ(std::exchange(losses_, 2), 0);
+  EXPECT_EQ(Say("DBSIZE"), ":14500");
+  EXPECT_EQ(std::exchange(losses_, 100), 0);
+  EXPECT_THAT(Say("KEYS *"), StartsWith("-"));
+  EXPECT_THAT(Say("DBSIZE"), StartsWith("-"));
+  EXPECT_TRUE(backend_.range_snapshots.empty());
+}
+
+TEST_F(WalksTest, KeysAndDbsizeTakeNoSnapshotBelowFeatureLevel11) {
+  backend_.has_atomic_pages = false;
+  EXPECT_EQ(Say("DBSIZE"), ":2500");
+  EXPECT_THAT(Say("KEYS *"), StartsWith("*2500 "));
+  EXPECT_THAT(backend_.served, ::testing::Each("scan"));
 }
 
 TEST_F(WalksTest, AllKeysAreCountedListedAndFlushedInTheirPlaceOfAPipeline) {

@@ -26,12 +26,15 @@ TEST_F(SelectTest, WalksSeeOnlyTheirDatabaseAndNoPrefix) {
 }
 
 TEST_F(SelectTest, DatabaseZeroStepsOverALargeOne) {
-  Fill(1, 3500);
+  Fill(1, 13500);
   backend_.served.clear();
   EXPECT_THAT(Say("KEYS *"), StartsWith("*3 "));
-  EXPECT_EQ(backend_.served.size(), 2U);
+  EXPECT_THAT(backend_.served, ::testing::ElementsAre("scan", "snapshot", "scan", "scan", "drop"));
+  backend_.served.clear();
+  EXPECT_EQ(Say("DBSIZE"), ":3");
+  EXPECT_EQ(backend_.served.size(), 6U) << "no partition is asked by itself";
   EXPECT_THAT(Say("SCAN 0"), StartsWith("*2 $1 0 *3 "));
-  EXPECT_EQ(Say("DBSIZE\nFLUSHDB\nDBSIZE\nSELECT 1\nDBSIZE"), ":3 +OK :0 +OK :3501");
+  EXPECT_EQ(Say("DBSIZE\nFLUSHDB\nDBSIZE\nSELECT 1\nDBSIZE"), ":3 +OK :0 +OK :13501");
 }
 
 TEST_F(SelectTest, OnlyFlushAllTouchesOtherDatabases) {

@@ -145,7 +145,11 @@ bool FakeBackend::SendUpdates() {
 node::Result FakeBackend::Serve(const node::Operation& operation) {
   served.emplace_back(NameOf(KindOf(operation)));
   if (const auto refusal = before ? before(operation) : std::nullopt) return *refusal;
+  if (const auto* read = std::get_if<node::RangeRead>(&operation)) return TakeOrRelease(*read);
   if (const auto* scan = std::get_if<node::Scan>(&operation)) {
+    if (const auto* snapshot = std::get_if<node::RangeSnapshot>(&scan->query.view)) {
+      return PageOfSnapshot(*scan, snapshot->id);
+    }
     return scan->query.parts() != nullptr ? LookUp(scan->query) : Page(*scan);
   }
   if (const auto* get = std::get_if<node::Get>(&operation)) {
@@ -324,15 +328,38 @@ node::Result FakeBackend::LookUp(const node::ScanQuery& query) {
   return page;
 }
 
+node::RangesRead FakeBackend::TakeOrRelease(const node::RangeRead& read) {
+  served.back() = read.release != 0 ? "drop" : "snapshot";
+  if (read.release != 0) {
+    range_snapshots.erase(read.release);
+    return {};
+  }
+  node::SnapshotToken token{.id = ++last_range_snapshot_, .cluster = 1};
+  for (const node::RangeCheck& each : read.ranges) token.ranges.push_back(each.range);
+  range_snapshots[token.id] = keys;
+  return {.token = node::EncodeSnapshotToken(token)};
+}
+
+node::Result FakeBackend::PageOfSnapshot(const node::Scan& scan, uint64_t id) {
+  if (!range_snapshots.contains(id)) return Refusal{Reason::kNotFound, "the snapshot is lost"};
+  keys.swap(range_snapshots.at(id));
+  node::ScanPage page = Page(scan);
+  keys.swap(range_snapshots.at(id));
+  return page;
+}
+
 node::ScanPage FakeBackend::Page(const node::Scan& scan) const {
   node::ScanPage page;
+  page.is_atomic = scan.atomic && has_atomic_pages;
+  const uint32_t limit =
+      scan.atomic ? std::min(scan.query.limit, max_atomic_keys) : scan.query.limit;
   if (!scan.query.lists_keys()) page.index = version_;
   for (auto at = keys.lower_bound(scan.query.range.start);
        at != keys.end() && scan.query.range.Contains(at->first); ++at) {
     const auto& [key, stored] = *at;
     if (scan.partition && scan.partition->value != Hash64(key) % kPartitions) continue;
     if (Find(key).version == 0 || IsMessageKey(key)) continue;
-    if (page.count++ == scan.query.limit) {
+    if (page.count++ == limit) {
       page.next = ScanToken(scan, key);
       --page.count;
       break;

@@ -93,6 +93,8 @@ class FakeBackend final : public Backend {
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
   bool knows_cluster = true;
   bool allows_parts = true;
+  bool has_atomic_pages = true;                    // False, as below feature level 11.
+  uint32_t max_atomic_keys = node::kMaxScanLimit;  // An atomic page ends early at so many.
   uint32_t replicas = 3;
   std::map<PartitionId, int64_t> lagging;  // How many of its replicas lack the last write.
   bool holds_updates = false;              // Watches report nothing meanwhile.
@@ -112,6 +114,7 @@ class FakeBackend final : public Backend {
     std::map<std::string, Parts> parts;
   };
   std::map<Index, Snapshot> snapshots;
+  std::map<uint64_t, std::map<std::string, node::Found>> range_snapshots;  // By their ids.
   std::vector<std::string> served;  // The kind of each operation so far: "get", "transact".
 
   // Sees each operation before it is carried out, and may refuse it.
@@ -145,6 +148,8 @@ class FakeBackend final : public Backend {
   void Edit(const node::KeyWrite& write, UnixMillis end);
   [[nodiscard]] node::FoundParts ReadParts(const node::GetParts& read);
   [[nodiscard]] node::ScanPage Page(const node::Scan& scan) const;
+  [[nodiscard]] node::Result PageOfSnapshot(const node::Scan& scan, uint64_t id);
+  [[nodiscard]] node::RangesRead TakeOrRelease(const node::RangeRead& read);
   [[nodiscard]] node::Result LookUp(const node::ScanQuery& query);
 
   Instant now_;
@@ -160,6 +165,7 @@ class FakeBackend final : public Backend {
   // The digest and the result of each request, by client and sequence.
   std::map<std::pair<uint64_t, uint64_t>, std::pair<uint32_t, node::Result>> decided_;
   uint64_t last_watch_ = 0;
+  uint64_t last_range_snapshot_ = 0;
   bool shuffles_ = false;
 };
 
