@@ -10,7 +10,8 @@ namespace kvd::node {
 
 void OptimisticReader::Execute(Ticket ticket, Request& request) {
   const auto& read = std::get<AtomicRead>(request.operation);
-  const bool concerns_locks = read.reserves || read.reservation.stamp != 0;
+  const bool concerns_locks =
+      read.reserves || read.reservation.stamp != 0 || !read.snapshot.empty();
   // The locking read has its request routed again while it waits for a majority.
   const bool has_fallen_back = request.owner == context_.self;
   if (concerns_locks || has_fallen_back) return locking_.Execute(ticket, request);
