@@ -42,7 +42,7 @@ bool PieceReader::MayAnswer(const AtomicRead& read) const {
 
 void PieceReader::ServeFirst(Ticket ticket) {
   const Request& request = shard_.RequestOf(ticket);
-  auto done = [this, ticket](SnapshotPurpose::Outcome outcome) {
+  auto done = [this, ticket](SnapshotPurpose::Outcome&& outcome) {
     const auto* snapshot = std::get_if<uint64_t>(&outcome);
     if (snapshot == nullptr)
       return shard_.router.Finish(ticket, std::get<Refusal>(std::move(outcome)));
