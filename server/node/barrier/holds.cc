@@ -173,7 +173,8 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
                            !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
   if (is_unbroken && snapshot != 0 && claim != nullptr && claim->opened)
     shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
-  const std::optional<Index> mark = claim != nullptr && snapshot != 0 ? claim->mark : std::nullopt;
+  const bool has_mark = claim != nullptr && snapshot != 0 && claim->mark.has_value();
+  const Index mark = has_mark ? *claim->mark : 0;  // Cancel() destroys the claim.
   const bool skips_confirmation = claim != nullptr && claim->kind == Claim::Kind::kRangeHold &&
                                   partition::IsBroken(partition::RangeRule::kReleaseUnconfirmed);
   if (!keeps) {
@@ -182,7 +183,7 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
     shard_.locks.Renew(*claim);
   }
   if (!is_unbroken) return shard_.Reply(ticket, Broken{});
-  if (mark) return marks_.AnswerWhenApplied(ticket, *mark);
+  if (has_mark) return marks_.AnswerWhenApplied(ticket, mark);
   if (skips_confirmation) return shard_.Reply(ticket, Unbroken{});
   shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }
