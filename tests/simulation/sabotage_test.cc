@@ -28,7 +28,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"any-reign-counts", 2},
     {"as-of-is-now", 87},
     {"assume-neighbours", 1},
-    {"bound-ignores-expiry", 27},
+    {"bound-ignores-expiry", 13},
     {"bound-ignores-intents", 2},
     {"bound-ignores-removals", 4},
     {"bound-ignores-versions", 3},
