@@ -171,7 +171,7 @@ def threads_of_the_client() -> int:
 
 
 def test_close_ends_all_threads_and_loses_the_locks(client: kvd.Client, key: str) -> None:
-    client.get_many([key])
+    client.get_many([key], atomic=False)
     client.mirror(key)
     lock = client.lock(key, ttl=3600)
     assert lock.acquire()
@@ -182,7 +182,7 @@ def test_close_ends_all_threads_and_loses_the_locks(client: kvd.Client, key: str
 
 def test_a_client_that_is_dropped_leaves_no_thread(key: str) -> None:
     client = kvd.Client()
-    client.get_many([key])
+    client.get_many([key], atomic=False)
     assert threads_of_the_client() > 0
     del client
     gc.collect()
@@ -248,6 +248,6 @@ def test_greenlets_of_gevent_share_a_client(key: str, preloaded: str) -> None:
         with kvd.Client() as client, client.watch(key="{key}", from_now=True) as watch:
             gevent.joinall([gevent.spawn(client.increment, "{key}") for _ in range(20)])
             with client.lock("{key}/lock", ttl=3600):
-                assert client.get_many(["{key}"]) == [b"20"]
+                assert client.get_many(["{key}"], atomic=False) == [b"20"]
             assert next(iter(watch)).kind == "put"
     """)

@@ -46,7 +46,7 @@ def test_a_busy_parent_and_its_children_count_exactly(client: kvd.Client, key: s
         counters = [pool.submit(count) for _ in range(3)]
         try:
             for _ in range(FORKS):
-                in_child(lambda: (client.increment(key), client.get_many([key])))
+                in_child(lambda: (client.increment(key), client.get_many([key], atomic=False)))
         finally:
             done.set()
         total = b"%d" % (FORKS + sum(counter.result() for counter in counters))

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import http.client
 import math
 from collections.abc import Callable
@@ -76,8 +77,9 @@ def test_nodes_forward_nothing_even_after_wrong_guesses(
 
 def test_nodes_forward_nothing_for_asyncio(three_nodes: Nodes, endpoints: list[str]) -> None:
     client = kvd.aio.Client(endpoints, timeout=PATIENCE)
+    get_each = functools.partial(client.get_many, KEYS, atomic=False)
     with asyncio.Runner() as loop:
-        eventually(lambda: forwards_of(lambda: loop.run(client.get_many(KEYS)), three_nodes) == 0)
+        eventually(lambda: forwards_of(lambda: loop.run(get_each()), three_nodes) == 0)
 
 
 def test_calls_join_a_crowded_stream_only_while_it_answers(
@@ -89,7 +91,8 @@ def test_calls_join_a_crowded_stream_only_while_it_answers(
             client.get(key)
 
     with kvd.Client(endpoints, timeout=PATIENCE) as client:
-        eventually(lambda: forwards_of(lambda: client.get_many(KEYS), three_nodes) == 0)
+        get_each = functools.partial(client.get_many, KEYS, atomic=False)
+        eventually(lambda: forwards_of(get_each, three_nodes) == 0)
         crowded, *_ = [client._caller.nodes.acquire(()) for _ in range(8)]
         assert crowded
         stream, heard_at = crowded.pipeline(), math.inf
@@ -99,9 +102,9 @@ def test_calls_join_a_crowded_stream_only_while_it_answers(
 
 
 def test_a_call_on_an_open_connection_waits_for_no_lock(client: kvd.Client) -> None:
-    client.get_many(KEYS)
+    client.get_many(KEYS, atomic=False)
     with ThreadPoolExecutor() as pool, _fork.gate:
-        pool.submit(client.get_many, KEYS).result(PATIENCE)
+        pool.submit(client.get_many, KEYS, atomic=False).result(PATIENCE)
 
 
 def test_a_node_of_another_cluster_is_not_kept(endpoints: list[str], endpoint: str) -> None:

@@ -7,6 +7,7 @@ from typing import Any, Self, TypeVar
 from . import _fork
 from ._core import unchecked
 from ._core.arguments import Data, Range, Seconds
+from ._core.atomic_scan import open_scan
 from ._core.callbacks import refuse_generators
 from ._core.caller import Caller, OnAttempt
 from ._core.lease import OnLost
@@ -250,10 +251,12 @@ class Client(Operations):
         limit: int | None = None,
         values: bool = True,
         stale: bool = False,
+        atomic: bool | None = None,
         timeout: Seconds | None = None,
     ) -> AsyncIterator[Entry]:
         unchecked.check(self._caller, "scan", "scan", stale)
-        scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
+        keys = Range(prefix, start, end)
+        scan = open_scan(self._caller, keys, values, stale, atomic, timeout, reverse, limit)
         return _entries(scan)
 
     def snapshot(

@@ -8,6 +8,7 @@ from typing import Concatenate, ParamSpec, Self, TypeVar
 from . import _fork
 from ._core import unchecked
 from ._core.arguments import Data, Range, Seconds
+from ._core.atomic_scan import open_scan
 from ._core.callbacks import refuse_async
 from ._core.caller import Caller, OnAttempt
 from ._core.lease import OnLost
@@ -271,14 +272,20 @@ class Client:
         limit: int | None = None,
         values: bool = True,
         stale: bool = False,
+        atomic: bool | None = None,
         timeout: Seconds | None = None,
     ) -> Iterator[Entry]:
         """Yields the keys of a prefix, from `start` to before `end`. The timeout is per page.
 
         `reverse` yields the same range from its last key. `limit` ends it after so many keys.
+
+        All keys are of one moment, unless the scan is `stale` or has `atomic=False`. A cluster
+        below feature level 11 needs `atomic=True` for that. A long scan that loses its snapshot
+        is refused with NOT_FOUND.
         """
         unchecked.check(self._caller, "scan", "scan", stale)
-        scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
+        keys = Range(prefix, start, end)
+        scan = open_scan(self._caller, keys, values, stale, atomic, timeout, reverse, limit)
         return _entries(scan)
 
     def snapshot(
@@ -286,7 +293,8 @@ class Client:
     ) -> Snapshot:
         """Keeps 1 to 16 prefixes or ranges as they are now. The timeout is also for each page.
 
-        With `token`, it opens an existing snapshot. One that is lost is refused with NOT_FOUND.
+        The snapshot is renewed until it is closed or detached. With `token`, it opens an existing
+        snapshot, which it does not renew. One that is lost is refused with NOT_FOUND.
         """
         snapshot = Snapshot(self._caller, ranges, token, timeout)
         finish(snapshot._open())

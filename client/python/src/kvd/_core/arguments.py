@@ -79,6 +79,15 @@ def to_deleted_prefix(given: Data) -> bytes:
     raise ValueError("the prefix is empty, which would delete all keys; give 1 byte or more")
 
 
+def to_atomic(given: bool | None, stale: bool = False) -> bool | None:
+    """None is the default, which is atomic wherever the cluster can be. A stale read never is."""
+    if given is not None and not isinstance(given, bool):
+        raise wrong_type("atomic", given, "True, False or None")
+    if given and stale:
+        raise ValueError("a stale read cannot be atomic; leave out one of the two options")
+    return False if stale else given
+
+
 def to_limit(given: int | None) -> int:
     return NO_LIMIT if given is None else to_integer(given, "the limit", 1, NO_LIMIT)
 

@@ -23,6 +23,7 @@ from .request_ids import RequestId, RequestIds
 from .retry import Retry
 from .runtime import CallError, DisconnectedError, Runtime, Steps, now
 from .settings import Settings
+from .snapshot_keeper import SnapshotKeeper
 from .status import CANNOT_SERVE, translate
 from .window import SMALL_WRITE_BYTES, Feedback, Slot
 
@@ -30,6 +31,7 @@ OnAttempt = Callable[[Attempt], object]
 
 _SILENCE = 0.3
 _PAGE_FACTOR = 5
+_PAGE_KEYS = 1000  # A read of more keys takes as long as a page.
 _RESERVATION_FACTOR = 10
 _BASE_GOOD_FOR = 10.0
 _WATCHES_PER_CONNECTION = 1000  # A node takes 1024 calls at a time on one.
@@ -90,6 +92,8 @@ class Operation:
         """The factor on the silence that ends an attempt."""
         if self.kind == "read" and self.request.reserve:
             return _RESERVATION_FACTOR
+        if self.kind == "read" and (self.request.snapshot or len(self.request.keys) > _PAGE_KEYS):
+            return _PAGE_FACTOR
         return _PAGE_FACTOR if self.kind in ("scan", "snapshot") else 1
 
     def needs_majority(self) -> bool:
@@ -184,6 +188,7 @@ class Caller:
         self.discovery = Discovery(self.nodes, self.runtime, self.closed)
         self.watch_discovery = Discovery(self.watch_nodes, self.runtime, self.closed)
         self.lock_queues = LockQueues()
+        self.snapshot_keeper = SnapshotKeeper(self.runtime, self.closed)
         self._ids = RequestIds()
 
     async def _run(self, operation: Operation) -> Any:

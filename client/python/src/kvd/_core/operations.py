@@ -3,14 +3,26 @@
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Unpack
 
-from ..errors import Error, OutcomeUnknownError
+from ..errors import Error, OutcomeUnknownError, RefusedError
 from ..results import Entry, Outcome, Page, Settlement
 from ..v1 import kv_pb2 as pb
 from . import commit, readiness, unchecked, writes
-from .arguments import Data, Seconds, to_amount, to_deleted_prefix, to_key, to_keys, to_value
+from .arguments import (
+    Data,
+    Range,
+    Seconds,
+    to_amount,
+    to_atomic,
+    to_deleted_prefix,
+    to_key,
+    to_keys,
+    to_value,
+)
+from .atomic_scan import open_scan
 from .caller import Caller
-from .reader import read_request
-from .scan import Scan, entry_of
+from .key_reads import needs_level_11, read_keys
+from .prefix_deletion import PrefixDeletion
+from .scan import entry_of
 from .writes import NO_VERSION, Conditions, Item, PutTerms, TouchTerms, names_its_terms
 
 _AT_ONCE = 500  # Of the operations of a call for many keys.
@@ -159,35 +171,41 @@ class Operations:
     async def read(
         self, keys: Iterable[Data], *, timeout: Seconds | None = None
     ) -> list[Entry | None]:
-        """Returns up to 1000 keys as they were at one moment, in the order of `keys`."""
+        """The same as `get_entries` with `atomic=True`."""
         unchecked.check(self._caller, "read", "get_many")
-        wanted = to_keys(keys)
-        distinct = list(dict.fromkeys(wanted))
-        if not distinct:
-            return []
-        request = read_request(distinct, accepts_parts=True)
-        response = await self._caller.read("read", request, timeout)
-        found = dict(zip(distinct, response.values, strict=True))
-        return [entry_of(key, found[key]) if found[key].found else None for key in wanted]
+        return await self.get_entries(keys, atomic=True, timeout=timeout)
 
     async def get_many(
-        self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
+        self,
+        keys: Iterable[Data],
+        *,
+        stale: bool = False,
+        atomic: bool | None = None,
+        timeout: Seconds | None = None,
     ) -> list[bytes | None]:
-        """Gets any number of keys, in their order. Each is read at its own moment."""
+        """Gets any number of keys, in their order. Up to 16,384 are read at one moment.
+
+        With `atomic=True` the call fails rather than read at several moments. With `atomic=False`
+        or `stale`, each key is read by itself.
+        """
         unchecked.check(self._caller, "get_many", "get_many", stale)
-        requests = [("get", _get(key, stale)) for key in to_keys(keys)]
-        answers = await self._each(self._caller.read, requests, timeout)
+        answers = await self._get_all(to_keys(keys), stale, atomic, timeout, accepts_parts=False)
         return [found.value if found.found else None for found in answers]
 
     async def get_entries(
-        self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
+        self,
+        keys: Iterable[Data],
+        *,
+        stale: bool = False,
+        atomic: bool | None = None,
+        timeout: Seconds | None = None,
     ) -> list[Entry | None]:
         """Like `get_many`, with the versions and the times left."""
         unchecked.check(self._caller, "get_entries", "get_many", stale)
         wanted = to_keys(keys)
-        requests = [("get", _get(key, stale, accepts_parts=True)) for key in wanted]
-        answers = zip(wanted, await self._each(self._caller.read, requests, timeout), strict=True)
-        return [entry_of(key, found) if found.found else None for key, found in answers]
+        answers = await self._get_all(wanted, stale, atomic, timeout, accepts_parts=True)
+        pairs = zip(wanted, answers, strict=True)
+        return [entry_of(key, found) if found.found else None for key, found in pairs]
 
     async def put_many(
         self,
@@ -206,21 +224,20 @@ class Operations:
         requests = [writes.request("delete", key, {}) for key in to_keys(keys)]
         return sum(each.written for each in await self._each(self._caller.write, requests, timeout))
 
-    async def delete_prefix(self, prefix: Data, *, timeout: Seconds | None = None) -> int:
-        """Deletes the keys of a prefix, each by itself, and counts them.
+    async def delete_prefix(
+        self, prefix: Data, *, atomic: bool | None = None, timeout: Seconds | None = None
+    ) -> int:
+        """Deletes the keys of a prefix, and counts them. The timeout is for each request.
 
-        A key that is created meanwhile may stay. The timeout is for each page and each deletion.
+        Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted key by
+        key in up to three passes, so a key that is written meanwhile may stay. With `atomic=True`
+        the call fails instead, and with `atomic=False` it makes one pass and no transaction.
         """
-        prefix = to_deleted_prefix(prefix)
-        scan, deleted = Scan(self._caller, prefix, b"", b"", False, False, timeout), 0
-        try:
-            while not scan.is_done:
-                keys = [entry.key for entry in await scan.next_page()]
-                deleted += await self.delete_many(keys, timeout=timeout)
-        except Error as error:
-            error.add_note(f"{deleted} keys of earlier pages are deleted; call delete_prefix again")
-            raise
-        return deleted
+        seconds = self._caller.timeout(timeout)
+        deletion = PrefixDeletion(self._caller, to_deleted_prefix(prefix), seconds)
+        return await deletion.run(
+            to_atomic(atomic), lambda keys: self.delete_many(keys, timeout=seconds)
+        )
 
     async def scan_page(
         self,
@@ -233,22 +250,30 @@ class Operations:
         reverse: bool = False,
         values: bool = True,
         stale: bool = False,
+        atomic: bool | None = None,
         timeout: Seconds | None = None,
     ) -> Page:
         """Returns `limit` entries of a `scan`, or fewer at its end.
 
-        `cursor` is that of the previous page, which had the same range and direction.
+        `cursor` is that of the previous page, which had the same range and direction. Each page
+        shows one state, but two pages may show different ones.
         """
         unchecked.check(self._caller, "scan_page", "scan", stale)
-        scan = Scan(self._caller, prefix, start, end, values, stale, timeout, reverse, limit)
+        keys = Range(prefix, start, end)
+        scan = open_scan(self._caller, keys, values, stale, atomic, timeout, reverse, limit)
         return await scan.collect(cursor)
 
     async def count(
-        self, prefix: Data = b"", *, stale: bool = False, timeout: Seconds | None = None
+        self,
+        prefix: Data = b"",
+        *,
+        stale: bool = False,
+        atomic: bool | None = None,
+        timeout: Seconds | None = None,
     ) -> int:
-        """Counts the keys of a prefix. The timeout is for each page."""
+        """Counts the keys that a prefix has at one moment. The options are those of `scan`."""
         unchecked.check(self._caller, "count", "scan", stale)
-        return await Scan(self._caller, prefix, b"", b"", False, stale, timeout).count()
+        return await open_scan(self._caller, Range(prefix), False, stale, atomic, timeout).count()
 
     async def wait_ready(self, timeout: Seconds | None = None) -> None:
         """Waits until every partition has an owner with a majority, even if no node is up yet.
@@ -258,6 +283,26 @@ class Operations:
         without targets does, so that fails at the timeout.
         """
         await readiness.wait_ready(self._caller, self._caller.timeout(timeout))
+
+    async def _get_all(
+        self,
+        keys: list[bytes],
+        stale: bool,
+        atomic: bool | None,
+        timeout: Seconds | None,
+        accepts_parts: bool,
+    ) -> list[pb.GetResponse]:
+        seconds = self._caller.timeout(timeout)
+        if to_atomic(atomic, stale) is not False:
+            try:
+                return await read_keys(
+                    self._caller, keys, seconds, accepts_parts=accepts_parts, may_split=not atomic
+                )
+            except RefusedError as error:
+                if atomic or not needs_level_11(error):
+                    raise
+        requests = [("get", _get(key, stale, accepts_parts)) for key in keys]
+        return await self._each(self._caller.read, requests, seconds)
 
     async def _each(
         self,

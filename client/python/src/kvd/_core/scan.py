@@ -1,4 +1,4 @@
-"""Reads a range of keys, page by page."""
+"""Reads a range of keys, page by page. Only the pages of a snapshot show one state."""
 
 from typing import Any, Self
 
@@ -9,7 +9,8 @@ from .caller import Caller
 from .large import LargeEntry, large_value
 
 _PAGE_ENTRIES = 1000
-MAX_STAMPED_KEYS = 10_000
+MAX_PAGE_KEYS = MAX_STAMPED_KEYS = 10_000
+MAX_PAGE_BYTES = 3 << 20
 
 
 def entry_of(key: bytes, found: Any, has_values: bool = True) -> Entry:
@@ -37,6 +38,7 @@ class Scan:
         self.is_done = False
         self.stamps: list[bytes] = []
         self._caller = caller
+        self._snapshot_owner: object = None
         self._left = to_limit(limit)
         self._timeout = caller.timeout(timeout)
         self._request = pb.ScanRequest(
@@ -49,13 +51,14 @@ class Scan:
             accepts_parts=True,
         )
 
-    def of_snapshot(self, token: bytes) -> Self:
-        self._request.snapshot = token
+    def of_snapshot(self, token: bytes, owner: object) -> Self:
+        """The scan refers to `owner`, because the snapshot is renewed only while that exists."""
+        self._request.snapshot, self._snapshot_owner = token, owner
         return self
 
     def stamped(self) -> Self:
         """For a transaction, which checks only a few pages, and computes with the values."""
-        self._request.want_stamp, self._request.max_bytes = True, 3 << 20
+        self._request.want_stamp, self._request.max_bytes = True, MAX_PAGE_BYTES
         self._request.accepts_parts = self._request.want != pb.ScanRequest.WANT_VALUES
         return self
 
@@ -82,10 +85,14 @@ class Scan:
             count += (await self._fetch()).count
         return count
 
-    async def _fetch(self) -> Any:
+    async def _read_page(self) -> pb.ScanResponse:
         request = self._request
         request.limit = min(self._left, MAX_STAMPED_KEYS if request.want_stamp else _PAGE_ENTRIES)
-        page = await self._caller.read("scan", request, self._timeout)
+        page: pb.ScanResponse = await self._caller.read("scan", request, self._timeout)
+        return page
+
+    async def _fetch(self) -> pb.ScanResponse:
+        page = await self._read_page()
         self.stamps += [page.stamp] if page.stamp else []
         self._request.after = page.next
         self._left -= len(page.entries)

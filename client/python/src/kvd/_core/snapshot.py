@@ -1,16 +1,11 @@
 """Ranges of keys as they were at one moment."""
 
-import contextlib
-import os
-
-from ..errors import Error
 from ..v1 import kv_pb2 as pb
 from .arguments import Data, Range, Seconds, to_bytes, to_range
 from .caller import Caller
+from .owned_snapshot import OwnedSnapshot
 from .scan import Scan
 from .writes import MAX_RANGES
-
-_RELEASE_WITHIN = 1.0
 
 
 class BaseSnapshot:
@@ -25,7 +20,7 @@ class BaseSnapshot:
         self._ranges = [to_range(each) for each in ranges]
         self._timeout = caller.timeout(timeout)
         self._token = b"" if token is None else to_bytes(token, "the token")
-        self._owner: int | None = None  # The process that is to release it.
+        self._owned: OwnedSnapshot | None = None  # Not set if it was opened by a token.
         self._is_closed = False
         if token is not None and not self._token:
             raise ValueError("the token is empty; give that of a snapshot, or None for a new one")
@@ -40,15 +35,18 @@ class BaseSnapshot:
         return self._token
 
     def detach(self) -> bytes:
-        """Returns the token, and leaves the snapshot to expire: closing no longer releases it."""
-        self._owner = None
+        """Returns the token, and leaves the snapshot to expire a minute after its last use."""
+        if self._owned:
+            self._owned.detach()
         return self.token
 
     async def _open(self) -> None:
         if not self._token:
-            request = pb.SnapshotRequest(ranges=self._ranges)
-            self._token = (await self._caller.read("snapshot", request, self._timeout)).token
-            self._owner = os.getpid()
+            self._owned = await OwnedSnapshot.take(
+                self._caller, self._ranges, self._timeout, replicated=True
+            )
+            self._owned.keep_alive(is_private=False)
+            self._token = self._owned.token
 
     def _scan(
         self,
@@ -62,12 +60,9 @@ class BaseSnapshot:
             keys = self._ranges[0]
         bounds = keys.prefix, keys.start, keys.end
         scan = Scan(self._caller, *bounds, values, False, self._timeout, reverse, limit)
-        return scan.of_snapshot(self.token)
+        return scan.of_snapshot(self.token, self._owned)
 
     async def _close(self) -> None:
-        owner, self._owner, self._is_closed = self._owner, None, True
-        if owner == os.getpid():
-            with contextlib.suppress(Error, ValueError):  # It also expires by itself.
-                request = pb.SnapshotRequest(release=self._token)
-                timeout = min(self._timeout, _RELEASE_WITHIN)
-                await self._caller.runtime.shield(self._caller.read("snapshot", request, timeout))
+        self._is_closed = True
+        if self._owned:
+            await self._owned.release()

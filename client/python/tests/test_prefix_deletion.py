@@ -1,0 +1,68 @@
+"""What the deletion of a prefix does when keys are written during the call."""
+
+import itertools
+from typing import Any
+
+import pytest
+
+import kvd
+from kvd._core.caller import Caller
+
+
+def disturbed_client(writer: kvd.Client, key: str, times: int) -> tuple[kvd.Client, list[str]]:
+    """A key appears after each of the client's first scans. The list gets its operations."""
+    operations: list[str] = []
+    numbers = itertools.count()
+
+    def disturb(attempt: kvd.Attempt) -> None:
+        if attempt.error is None:
+            operations.append(attempt.operation)
+            if attempt.operation == "scan" and (number := next(numbers)) < times:
+                writer.put(f"{key}/{number}", "")
+
+    writer.put(key, "")
+    return kvd.Client(on_attempt=disturb), operations
+
+
+@pytest.mark.parametrize(
+    ("atomic", "writes", "commits", "scans", "left"),
+    [
+        (None, 2, 3, 3, 0),  # The third transaction commits.
+        (None, 3, 3, 5, 0),  # The second pass finds nothing.
+        (None, 99, 3, 6, 1),  # It ends after three passes.
+        (True, 4, 5, 5, 0),
+        (False, 99, 0, 1, 1),
+    ],
+)
+def test_conflicts_lead_to_passes_only_by_default(
+    client: kvd.Client,
+    key: str,
+    atomic: bool | None,
+    writes: int,
+    commits: int,
+    scans: int,
+    left: int,
+) -> None:
+    deleter, operations = disturbed_client(client, key, writes)
+    with deleter:
+        deleted = deleter.delete_prefix(key, atomic=atomic)
+    assert (operations.count("transact"), operations.count("scan")) == (commits, scans)
+    assert (client.count(key), deleted) == (left, 1 + min(writes, scans) - left)
+
+
+def test_a_refused_commit_leads_to_passes_unless_they_would_fail_halfway(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write, reasons = Caller.write, ["PERMISSION_DENIED", "NO_MAJORITY", "DISK_FULL"]
+
+    async def refuse_commits(caller: Caller, kind: str, *rest: Any, **options: Any) -> Any:
+        if kind == "transact":
+            raise kvd.RefusedError("refused", reason=reasons.pop(0))
+        return await write(caller, kind, *rest, **options)
+
+    client.put(key, "")
+    monkeypatch.setattr(Caller, "write", refuse_commits)
+    for _ in range(2):
+        with pytest.raises(kvd.RefusedError):
+            client.delete_prefix(key)
+    assert (client.delete_prefix(key), reasons) == (1, [])
