@@ -7,8 +7,9 @@ namespace kvd::resp {
 
 void WalkSnapshot::Take(KeyRange range, Taken taken) {
   Drop();
-  ++taken_;
   node::RangeRead read;
+  // A replicated snapshot costs a log entry in each partition, so it is only for a second attempt.
+  read.is_replicated = ++taken_ > 1;
   read.ranges.push_back({std::move(range)});
   backend_.Ask(std::nullopt, std::move(read),
                [this, taken = std::move(taken)](node::Result result) mutable {
