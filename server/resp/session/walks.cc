@@ -74,12 +74,11 @@ class Walk : public std::enable_shared_from_this<Walk> {
   // Scripts, and transactions that write, have their listings checked by their commits instead.
   [[nodiscard]] bool wants_one_state() const { return !is_for_script() && !task_.listed_ranges; }
 
-  // Most ranges fit this page, which spares them a snapshot. Below feature level 11 the response is
-  // not atomic, and the walk goes on with plain pages.
-  void FetchFirstPage(OnPage on_page) {
+  // Most ranges fit one atomic page, which spares them a snapshot. Below feature level 11 the
+  // response is not atomic, and the walk goes on with plain pages.
+  void PrepareFirstPage() {
     request_.atomic = wants_one_state();
     if (request_.atomic) request_.limit = node::kMaxScanLimit;
-    Fetch(on_page);
   }
 
   void BeginIn(uint32_t database) {
@@ -195,12 +194,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (!match) return End(PatternTooLong());
     options_.match = *std::move(match);
     request_.prefix += options_.match.prefix();
-    FetchFirstPage(&Walk::OnFirstPageOfKeys);
-  }
-
-  void OnFirstPageOfKeys(ScanPage& page) {
-    request_.atomic = false;
-    page.is_atomic && !page.next.empty() ? ListFromSnapshot() : OnPageOfKeys(page);
+    PrepareFirstPage();
+    FetchKeys();
   }
 
   // Begins KEYS again, with a new snapshot.
@@ -217,6 +212,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
   }
 
   void OnPageOfKeys(ScanPage& page) {
+    const bool is_atomic = std::exchange(request_.atomic, false) && page.is_atomic;
+    if (is_atomic && !page.next.empty()) return ListFromSnapshot();
     Collect(page);
     if (!page.next.empty()) return FetchKeys();
     End(std::move(found_));
@@ -242,7 +239,10 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   // A few keys are on one page of all partitions, which spares asking each partition. A count that
   // a commit checks goes on with such pages, because a check is made of them.
-  void StartCount(const Words& /*words*/) { FetchFirstPage(&Walk::OnPageOfCount); }
+  void StartCount(const Words& /*words*/) {
+    PrepareFirstPage();
+    Fetch(&Walk::OnPageOfCount);
+  }
 
   void OnPageOfCount(ScanPage& page) {
     count_ += page.entries.size();
