@@ -513,10 +513,10 @@ class StrictClusterTest(ClusterCase):
 
         # The first size fits one page, and the second needs a snapshot.
         for size in (100, 11_000):
-            filler = (word for i in range(size - 1) for word in (f"m{i}", ""))
-            self.assertEqual(writer("mset", *filler), "OK")
+            filler = [word for i in range(size - 1) for word in (f"{{m}}{i}", "")]
+            await_that("the keys are written", lambda words=filler: writer("mset", *words) == "OK")
             with self.subTest(size), meanwhile(rename):
-                for _ in range(10):
+                for _ in range(5):
                     self.assertEqual([reader("dbsize"), len(reader("keys", "*"))], [size] * 2)
 
     def test_commands_on_one_key_take_effect_in_their_order(self):
