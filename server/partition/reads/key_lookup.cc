@@ -38,7 +38,7 @@ StatusOr<ScanRead> LookUpKeys(const storage::Store& store, const ScanQuery& quer
     bytes += entry.value.size();
     if (bytes > query.max_bytes) break;
     read.page.entries.push_back(std::move(entry));
-    if (pace.is_late()) break;
+    if (read.page.entries.size() >= pace.min_steps && pace.is_late()) break;
     pace.between_steps();
   }
   return read;

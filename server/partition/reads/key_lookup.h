@@ -10,8 +10,8 @@
 namespace kvd::partition {
 
 // Returns one entry for each of the first keys of `source`, in their order. The entry of an absent
-// key has version 0. It stops before the value that would exceed `query.max_bytes`, and after any
-// key if the read is late. The range of the query is ignored.
+// key has version 0. It stops before the value that would exceed `query.max_bytes`, or earlier if
+// `pace` says so. The range of the query is ignored.
 // REQUIRES: the query reads a snapshot of ranges, whose state is `source.cut`.
 [[nodiscard]] StatusOr<ScanRead> LookUpKeys(const storage::Store& store, const ScanQuery& query,
                                             const ScanSource& source, const ScanPace& pace);
