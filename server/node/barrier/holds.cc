@@ -169,8 +169,11 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
   const Release release = std::get<Release>(ErrandOf(request).step);
   const auto& [age, grant, keeps, snapshot] = release;
   Claim* claim = FindReleased(partition, release);
-  const bool is_unbroken = claim != nullptr && IsIntact(*claim) &&
-                           !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
+  const bool is_unbroken =
+      claim != nullptr &&
+      ((IsIntact(*claim) &&
+        !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition))) ||
+       partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant));
   if (is_unbroken && snapshot != 0 && claim != nullptr && claim->opened)
     shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
   const bool has_mark = claim != nullptr && snapshot != 0 && claim->mark.has_value();
