@@ -37,6 +37,7 @@ type operation struct {
 
 	commit   *pb.TransactRequest // Set if Settle is to repeat the write.
 	snapshot *snapshotCall       // Instead of request.
+	advice   string              // What to do after an unknown outcome, if not to repeat the id.
 }
 
 // attempts decides whether, where and when an operation is sent again, and how it fails.
@@ -64,7 +65,8 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 	}
 	a := attempts{operation: op, client: c, began: time.Now(), deadline: c.deadline(ctx),
 		limit: firstLimit, pause: firstPause}
-	if op.request.GetScan() != nil || op.snapshot != nil || hasRanges(op.request.GetTransact()) {
+	if op.request.GetScan() != nil || op.snapshot != nil || hasRanges(op.request.GetTransact()) ||
+		len(op.request.GetRead().GetKeys()) > mostItems {
 		a.limit *= pageFactor
 	} else if op.request.GetRead().GetReserve() {
 		a.limit *= reserveFactor
@@ -180,7 +182,12 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 
 // checkAnswer keeps a faulty answer from being read as an absent key or a failed condition.
 func checkAnswer(r *request, a *answer, endpoint string) error {
-	if a.Result == nil || len(r.GetRead().GetKeys()) != len(a.GetRead().GetValues()) {
+	keys, values := len(r.GetRead().GetKeys()), len(a.GetRead().GetValues())
+	fits := values == keys
+	if len(a.GetRead().GetSnapshot()) > 0 { // Further pieces follow.
+		fits = r.GetRead().GetAcceptsPieces() && values > 0 && values < keys
+	}
+	if a.Result == nil || !fits {
 		return errorf(ErrUnreachable, "%s answered something that does not fit", endpoint)
 	}
 	return nil
@@ -258,7 +265,8 @@ func (a *attempts) conclude(ctx context.Context) error {
 	wasRefused := a.isFinal && a.last != nil
 	switch {
 	case a.unanswered, a.isRepeat && (!wasRefused || isForgotten):
-		unknown := &UnknownOutcomeError{why: a.noAnswer(cause), cause: cause, commit: a.commit}
+		unknown := &UnknownOutcomeError{why: a.noAnswer(cause), cause: cause, commit: a.commit,
+			advice: a.advice}
 		if wasRefused {
 			unknown.why, unknown.cause = a.last.Error()+", but it was sent before", nil
 		}

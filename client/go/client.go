@@ -28,7 +28,8 @@ type Client struct {
 	lockQueues lockQueues
 	onAttempt  func(context.Context, Attempt)
 
-	acceptsParts bool
+	acceptsParts        bool
+	renewSnapshotsEvery time.Duration
 
 	mu      sync.Mutex
 	watches map[*pool]int // How many watches use each pool.
@@ -49,7 +50,8 @@ func Open(ctx context.Context, options Options) (*Client, error) {
 		return nil, during("open", err)
 	}
 	c := &Client{timeout: options.Timeout, nodes: nodes, watches: map[*pool]int{},
-		onAttempt: options.OnAttempt, acceptsParts: options.AcceptParts}
+		onAttempt: options.OnAttempt, acceptsParts: options.AcceptParts,
+		renewSnapshotsEvery: snapshotRenewalInterval}
 	c.hot.until, c.lockQueues.byKey = map[string]time.Time{}, map[string]*lockQueue{}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.calls, c.renewals = newPool(c.life, nodes), newPool(c.life, nodes)
@@ -57,7 +59,8 @@ func Open(ctx context.Context, options Options) (*Client, error) {
 }
 
 // Close ends all calls, watches and mirrors. Locks count as lost. Their keys, and those of
-// sessions, stay until they expire. Closing twice is a no-op. The error is always nil.
+// sessions, stay until they expire, as do snapshots. Closing twice is a no-op. The error is always
+// nil.
 func (c *Client) Close() error {
 	c.end()
 	return nil

@@ -93,11 +93,14 @@ type UnknownOutcomeError struct {
 	why    string
 	cause  error               // Never a RefusedError, which means "not applied".
 	commit *pb.TransactRequest // Only of a transaction function.
+	advice string              // If not empty, it replaces the usual next step.
 }
 
 func (e *UnknownOutcomeError) Error() string {
 	next := "read the key to find out"
-	if e.RequestID != "" && e.commit != nil {
+	if e.advice != "" {
+		next = e.advice
+	} else if e.RequestID != "" && e.commit != nil {
 		next = "pass this error to Client.Settle to settle it"
 	} else if e.RequestID != "" {
 		next = "repeat it with the request id " + e.RequestID

@@ -9,9 +9,20 @@ import (
 
 const mostAtOnce = 500
 
-// GetMany gets any number of keys, each at its own moment. Absent keys are left out.
+// GetMany gets any number of keys. Absent keys are left out. Up to 16,384 distinct keys are read at
+// one moment, and more take several reads. See [Atomic].
 func (c *Client) GetMany(ctx context.Context, keys []string, options ...ReadOption) (
 	map[string]Entry, error) {
+	mode, err := atomicityOf(options)
+	if err != nil {
+		return nil, during("read", err)
+	}
+	if mode != notAtomic {
+		entries, err := c.readKeys(ctx, keys, mode, slices.Contains(options, OmitValues))
+		if mode == strictlyAtomic || !needsLevel11(err) {
+			return entries, err
+		}
+	}
 	return getEach(keys, func(key string) (Entry, error) { return c.Get(ctx, key, options...) })
 }
 

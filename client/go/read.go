@@ -30,7 +30,41 @@ const (
 
 	// Reverse lets a scan run in descending order. Its [Range] means the same.
 	Reverse
+
+	atomicByDefault
+	strictlyAtomic
+	notAtomic
 )
+
+// Atomic overrides the default of [Client.GetMany], [Client.Scan], [Client.ScanPage],
+// [Client.Count] and [Client.DeletePrefix]. By default such a call shows one state of the store,
+// but goes on without that promise beyond its limits, and during an upgrade from 0.13.0.
+//
+// With true it fails instead, and cannot be [Stale]. With false it reads each key, or each
+// partition of a page, at its own moment. It then needs no snapshot, and survives any restart.
+func Atomic(isAtomic bool) ReadOption {
+	if isAtomic {
+		return strictlyAtomic
+	}
+	return notAtomic
+}
+
+// atomicityOf returns atomicByDefault, strictlyAtomic or notAtomic. The last [Atomic] counts.
+func atomicityOf(options []ReadOption) (ReadOption, error) {
+	mode := atomicByDefault
+	for _, option := range options {
+		if option == strictlyAtomic || option == notAtomic {
+			mode = option
+		}
+	}
+	if !slices.Contains(options, Stale) {
+		return mode, nil
+	}
+	if mode == strictlyAtomic {
+		return mode, invalid("a stale read cannot be atomic; leave out one of the two options")
+	}
+	return notAtomic, nil
+}
 
 // Limit ends [Client.Scan] or [Client.Count] after so many keys, at least 1.
 func Limit(keys int) ReadOption {
@@ -97,26 +131,6 @@ func (c *Client) get(ctx context.Context, key string, options ...ReadOption) (En
 	return newEntry(key, answer.GetGet()), nil
 }
 
-// Read returns up to 1000 distinct keys as they were at one moment. Absent keys are left out.
-func (c *Client) Read(ctx context.Context, keys []string) (map[string]Entry, error) {
-	keys = distinct(keys)
-	response, err := c.read(ctx, keys, &pb.ReadRequest{AcceptsParts: true})
-	if err != nil {
-		return nil, err
-	}
-	entries := map[string]Entry{}
-	for i, value := range response.Values {
-		if !value.Found {
-			continue
-		}
-		entries[keys[i]] = newEntry(keys[i], value)
-		if err := c.checkParts(entries[keys[i]], false); err != nil {
-			return nil, during("read", err)
-		}
-	}
-	return entries, nil
-}
-
 // distinct returns the keys of all lists in order, each once.
 func distinct(lists ...[]string) []string {
 	keys := slices.Concat(lists...)
@@ -124,7 +138,7 @@ func distinct(lists ...[]string) []string {
 	return slices.Compact(keys)
 }
 
-// read takes distinct keys. The response has a value for each.
+// read takes distinct keys. The response has a value for each, unless it is a piece.
 func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) (
 	*pb.ReadResponse, error) {
 	op := operation{name: "read",
@@ -132,7 +146,7 @@ func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) 
 	switch {
 	case len(keys) == 0:
 		return &pb.ReadResponse{}, op.failed(c.interrupted(ctx))
-	case len(keys) > mostItems:
+	case len(keys) > mostItems && !read.AcceptsPieces:
 		return nil, op.failed(
 			invalid("an atomic read has at most %d keys, this one has %d", mostItems, len(keys)))
 	case slices.Contains(keys, ""):

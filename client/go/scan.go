@@ -46,8 +46,12 @@ func (r Range) encode() *pb.KeyRange {
 	return &pb.KeyRange{Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End)}
 }
 
-// Scan yields the keys of a range in byte order. It holds one page at a time, and
-// [Options].Timeout applies to each page. An error is the last thing that it yields.
+// Scan yields the keys of a range in byte order, as they were at one moment. An error is the last
+// thing that it yields. [Options].Timeout applies to each page.
+//
+// A range of more than 10,000 keys or 1 MiB is read from a snapshot, and about 4 MiB are read
+// before the first key is yielded, so give a [Limit] if you need only a few. A longer scan keeps
+// its snapshot until the loop ends, and fails with [ReasonNotFound] if that is lost. See [Atomic].
 func (c *Client) Scan(ctx context.Context, r Range, options ...ReadOption) iter.Seq2[Entry, error] {
 	return c.scan(ctx, nil, r, options)
 }
@@ -55,7 +59,8 @@ func (c *Client) Scan(ctx context.Context, r Range, options ...ReadOption) iter.
 func (c *Client) scan(ctx context.Context, snapshot []byte, r Range,
 	options []ReadOption) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		for page, err := range c.pages(ctx, r.request(snapshot, options), limitOf(options)) {
+		scan := r.request(snapshot, options)
+		for page, err := range c.pagesOfCall(ctx, scan, limitOf(options), options, readAheadOfLoop) {
 			if err != nil {
 				yield(Entry{}, err)
 			}
@@ -87,7 +92,8 @@ type Page struct {
 }
 
 // ScanPage returns the limit keys that follow a cursor, and fewer only at the end of the range. The
-// cursor for the first page is nil.
+// cursor for the first page is nil. Each page shows one state, but two pages may show different
+// ones.
 func (c *Client) ScanPage(ctx context.Context, r Range, limit int, cursor []byte,
 	options ...ReadOption) (Page, error) {
 	return c.scanPage(ctx, nil, r, limit, cursor, options)
@@ -98,7 +104,8 @@ func (c *Client) scanPage(ctx context.Context, snapshot []byte, r Range, limit i
 	scan := r.request(snapshot, options)
 	scan.After = cursor
 	var result Page
-	for page, err := range c.pages(ctx, scan, min(int64(limit), limitOf(options))) {
+	wanted := min(int64(limit), limitOf(options))
+	for page, err := range c.pagesOfCall(ctx, scan, wanted, options, readAheadOfAll) {
 		if err != nil {
 			return Page{}, err
 		}
@@ -114,7 +121,7 @@ func (c *Client) scanPage(ctx context.Context, snapshot []byte, r Range, limit i
 	return result, nil
 }
 
-// Count returns the number of keys in a range.
+// Count returns the number of keys that a range has at one moment.
 func (c *Client) Count(ctx context.Context, r Range, options ...ReadOption) (int64, error) {
 	return c.count(ctx, nil, r, options)
 }
@@ -124,38 +131,13 @@ func (c *Client) count(ctx context.Context, snapshot []byte, r Range, options []
 	scan, limit := r.request(snapshot, options), limitOf(options)
 	scan.Want, scan.Reverse = pb.ScanRequest_WANT_COUNT, false
 	var count int64
-	for page, err := range c.pages(ctx, scan, limit) {
+	for page, err := range c.pagesOfCall(ctx, scan, limit, options, readAheadOfAll) {
 		if err != nil {
 			return 0, err
 		}
 		count += int64(page.GetCount())
 	}
 	return min(count, limit), nil
-}
-
-// DeletePrefix deletes the keys of a prefix, which must not be empty, and returns their number. It
-// is not atomic: a key that is written meanwhile may stay, and after an error some keys may be
-// deleted. [Options].Timeout applies to each step.
-func (c *Client) DeletePrefix(ctx context.Context, prefix string) (deleted int, _ error) {
-	if prefix == "" {
-		return 0, during("delete a prefix",
-			invalid("the prefix is empty, which would delete all keys; give at least 1 byte"))
-	}
-	scan := &pb.ScanRequest{Prefix: []byte(prefix), Want: pb.ScanRequest_WANT_KEYS}
-	for page, err := range c.pages(ctx, scan, noLimit) {
-		if err != nil {
-			return deleted, err
-		}
-		var keys []string
-		for _, entry := range page.GetEntries() {
-			keys = append(keys, string(entry.Key))
-		}
-		count, err := c.DeleteMany(ctx, keys)
-		if deleted += count; err != nil {
-			return deleted, err
-		}
-	}
-	return deleted, nil
 }
 
 // request takes the token of a snapshot, or nil.
@@ -196,7 +178,8 @@ func (c *Client) page(ctx context.Context, scan *pb.ScanRequest, limit int64) (
 	if limit < 1 {
 		return nil, op.failed(invalid("the limit is not positive; give at least 1"))
 	}
-	if scan.Limit = uint32(min(limit, pageEntries)); scan.WantStamp {
+	// Atomic pages and pages with a size of their own are as long as possible.
+	if scan.Limit = uint32(min(limit, pageEntries)); scan.Atomic || scan.MaxBytes != 0 {
 		scan.Limit = uint32(min(limit, mostScannedKeys))
 	}
 	answer, err := c.run(ctx, op)

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"runtime"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/status"
@@ -14,32 +14,29 @@ import (
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
-const longestRelease = 500 * time.Millisecond
-
-// A Snapshot has the keys of some ranges as they were at one moment. If it has one range, the zero
-// [Range] stands for that. Its reads fail with [ReasonNotFound] once it is lost: it was released,
-// is a minute idle or ten minutes old, or an owner has changed. It is safe for concurrent use.
+// A Snapshot has the keys of some ranges as they were at one moment, for several calls that must
+// show the same state. If it has one range, the zero [Range] stands for that. Its reads fail with
+// [ReasonNotFound] once it is lost: it was released, is a day old, was neither read nor renewed for
+// a minute, or all replicas of a partition have restarted. It is safe for concurrent use.
 type Snapshot struct {
-	client  *Client
-	token   []byte
-	ranges  []Range
-	isOwned atomic.Bool
+	client *Client
+	token  []byte
+	ranges []Range
+	owned  *ownedSnapshot // Nil if it was opened by its token.
 }
 
-// Snapshot keeps 1 to 16 ranges as they are at one moment during the call. It outlives ctx.
+// Snapshot keeps 1 to 16 ranges as they are at one moment during the call. It outlives ctx. The
+// client renews it until it is closed, detached or garbage collected.
 func (c *Client) Snapshot(ctx context.Context, ranges ...Range) (*Snapshot, error) {
-	op := operation{name: "snapshot", snapshot: &snapshotCall{}}
-	for _, r := range ranges {
-		if err := r.check(); err != nil {
-			return nil, op.failed(err)
-		}
-		op.snapshot.request.Ranges = append(op.snapshot.request.Ranges, r.encode())
-	}
-	if _, err := c.run(ctx, op); err != nil {
+	owned, err := c.takeSnapshot(ctx, ranges, true)
+	if err != nil {
 		return nil, err
 	}
-	s := c.OpenSnapshot(op.snapshot.response.Token, ranges...)
-	s.isOwned.Store(true)
+	owned.keepAlive(context.Background())
+	s := c.OpenSnapshot(owned.token, ranges...)
+	s.owned = owned
+	// A forgotten snapshot is not released, because its token may be in use elsewhere.
+	runtime.SetFinalizer(s, func(s *Snapshot) { s.owned.detach() })
 	return s, nil
 }
 
@@ -52,20 +49,19 @@ func (c *Client) OpenSnapshot(token []byte, ranges ...Range) *Snapshot {
 // Token is for [Client.OpenSnapshot].
 func (s *Snapshot) Token() []byte { return bytes.Clone(s.token) }
 
-// Detach gives up the snapshot without releasing it, and returns its token.
+// Detach returns the token, and leaves the snapshot to expire a minute after its last use.
 func (s *Snapshot) Detach() []byte {
-	s.isOwned.Store(false)
+	if s.owned != nil {
+		s.owned.detach()
+	}
 	return s.Token()
 }
 
 // Close releases a snapshot that is owned, in half a second at most. The error is always nil,
 // because the nodes drop an idle snapshot by themselves. Closing twice is a no-op.
 func (s *Snapshot) Close() error {
-	if s.isOwned.Swap(false) {
-		ctx, cancel := context.WithTimeout(context.Background(), longestRelease)
-		defer cancel()
-		s.client.run(ctx, operation{name: "snapshot",
-			snapshot: &snapshotCall{request: pb.SnapshotRequest{Release: s.token}}})
+	if s.owned != nil {
+		s.owned.release(context.Background())
 	}
 	return nil
 }
@@ -73,17 +69,22 @@ func (s *Snapshot) Close() error {
 // Scan is like [Client.Scan], within the ranges of the snapshot.
 func (s *Snapshot) Scan(ctx context.Context, r Range,
 	options ...ReadOption) iter.Seq2[Entry, error] {
-	return s.client.scan(ctx, s.token, s.orOwn(r), options)
+	return func(yield func(Entry, error) bool) {
+		defer runtime.KeepAlive(s) // The renewals must last as long as the loop.
+		s.client.scan(ctx, s.token, s.orOwn(r), options)(yield)
+	}
 }
 
 // ScanPage is like [Client.ScanPage], within the ranges of the snapshot.
 func (s *Snapshot) ScanPage(ctx context.Context, r Range, limit int, cursor []byte,
 	options ...ReadOption) (Page, error) {
+	defer runtime.KeepAlive(s)
 	return s.client.scanPage(ctx, s.token, s.orOwn(r), limit, cursor, options)
 }
 
 // Count is like [Client.Count], within the ranges of the snapshot.
 func (s *Snapshot) Count(ctx context.Context, r Range, options ...ReadOption) (int64, error) {
+	defer runtime.KeepAlive(s)
 	return s.client.count(ctx, s.token, s.orOwn(r), options)
 }
 

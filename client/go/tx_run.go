@@ -101,10 +101,14 @@ func (tx *Tx) confirmWithRanges() error {
 
 func (tx *Tx) rangeChecks() (items []Item) {
 	for stamp := range tx.stamps {
-		unchanged := &pb.RangeCheck_Unchanged{Unchanged: []byte(stamp)}
-		items = append(items, Item{ofRange: &pb.RangeCheck{Is: unchanged}})
+		items = append(items, checkUnchanged([]byte(stamp)))
 	}
 	return items
+}
+
+// checkUnchanged is the condition that the range of a scanned page has not changed.
+func checkUnchanged(stamp []byte) Item {
+	return Item{ofRange: &pb.RangeCheck{Is: &pb.RangeCheck_Unchanged{Unchanged: stamp}}}
 }
 
 // release ends the reservation of this run, if it still has one. If that fails, it lapses.

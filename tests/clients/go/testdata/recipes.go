@@ -101,8 +101,10 @@ func several(ctx context.Context, c *kvd.Client) {
 
 	expect("true true", said(Order(ctx, c, "1")), said(Order(ctx, c, "2")))
 	expect("2", string(must(c.Get(ctx, "open-orders")).Value))
-	page, token, err := LastOrders(ctx, c)
-	expect("orders/2 []", must(page, err).Entries[0].Key, token)
+	expect("orders/2", must(LastOrders(ctx, c, nil)).Entries[0].Key)
+	orders, counters, err := CountBoth(ctx, c, kvd.Range{Prefix: "orders/"},
+		kvd.Range{Prefix: "open-orders"})
+	expect("2 1 <nil>", orders, counters, err)
 
 	following, stop := context.WithCancel(ctx)
 	defer stop()

@@ -44,7 +44,7 @@ func entriesOf(mirror *kvd.Mirror) []object {
 
 func (c *call) mirror(ctx context.Context, client *kvd.Client) error {
 	open, options := client.Mirror, kvd.MirrorOptions{}
-	if c.Atomic {
+	if c.isAtomic() {
 		open = client.AtomicMirror
 	}
 	if c.RecordUpdates {

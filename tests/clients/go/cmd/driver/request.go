@@ -25,7 +25,9 @@ type request struct {
 	RecordAttempts       bool   `json:"record_attempts"`
 	Total                *int64 `json:",string"`
 	Guard, Snapshot      *int
-	Atomic, Restarts     bool
+	Restarts, Summary    bool
+	GateAfter            int `json:"gate_after"`
+	Take                 int
 	SameHistory          bool `json:"same_history"`
 	RecordUpdates        bool `json:"record_updates"`
 	Amount               json.Number
@@ -41,6 +43,7 @@ type item struct {
 	Key, Value         []byte
 	Prefix, Start, End []byte
 	Reverse, Stale     bool
+	Atomic             *bool
 	Limit              *int
 	StopAt             *int    `json:"stop_at"`
 	By                 int64   `json:",string"`
@@ -89,12 +92,17 @@ func (i item) keyRange() kvd.Range {
 	return kvd.Range{Prefix: string(i.Prefix), Start: string(i.Start), End: string(i.End)}
 }
 
+func (i item) isAtomic() bool { return i.Atomic != nil && *i.Atomic }
+
 func (i item) readOptions() (options []kvd.ReadOption) {
 	if i.Stale {
 		options = append(options, kvd.Stale)
 	}
 	if i.Reverse {
 		options = append(options, kvd.Reverse)
+	}
+	if i.Atomic != nil {
+		options = append(options, kvd.Atomic(*i.Atomic))
 	}
 	if i.Limit != nil {
 		options = append(options, kvd.Limit(*i.Limit))

@@ -35,7 +35,7 @@ func (c *call) serve() (object, error) {
 	case "increments":
 		return c.increments(ctx, client)
 	case "get_many":
-		return c.inOrder(client.GetMany(ctx, c.keys()))
+		return c.inOrder(client.GetMany(ctx, c.keys(), c.readOptions()...))
 	case "read":
 		return c.inOrder(client.Read(ctx, c.keys()))
 	case "delete_many":
@@ -53,7 +53,7 @@ func (c *call) serve() (object, error) {
 	case "snapshot":
 		return object{}, c.snapshot(ctx, client)
 	case "count":
-		count, err := c.reader(client).Count(ctx, c.keyRange())
+		count, err := c.reader(client).Count(ctx, c.keyRange(), c.readOptions()...)
 		return object{"count": count}, err
 	case "session":
 		return object{}, c.session(client)
@@ -69,7 +69,7 @@ func (c *call) serve() (object, error) {
 	case "scan_page":
 		return c.scanPage(ctx, client)
 	case "delete_prefix":
-		deleted, err := client.DeletePrefix(ctx, string(c.Prefix))
+		deleted, err := client.DeletePrefix(ctx, string(c.Prefix), c.readOptions()...)
 		return object{"deleted": deleted}, err
 	case "wait_ready":
 		return object{}, client.WaitReady(ctx)
@@ -183,12 +183,27 @@ func (c *call) increments(ctx context.Context, client *kvd.Client) (_ object, fa
 }
 
 func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
-	entries := []object{}
+	entries, count, size := []object{}, 0, 0
 	for entry, err := range c.reader(client).Scan(ctx, c.keyRange(), c.readOptions()...) {
 		if err != nil {
 			return nil, err
 		}
-		entries = append(entries, encode(entry))
+		if count, size = count+1, size+len(entry.Value); !c.Summary {
+			entries = append(entries, encode(entry))
+		}
+		if count == c.GateAfter {
+			c.print("note", object{"delivered": count})
+			select {
+			case <-c.proceed:
+			case <-c.ctx.Done():
+			}
+		}
+		if count == c.Take {
+			break
+		}
+	}
+	if c.Summary {
+		return object{"count": count, "bytes": size}, nil
 	}
 	return object{"entries": entries}, nil
 }
@@ -210,7 +225,7 @@ func (c *call) watch(client *kvd.Client) error {
 	options := kvd.WatchOptions{Strict: c.Strict, Restarts: c.Restarts, SameHistory: c.SameHistory,
 		Prefix: string(c.Prefix), Key: string(c.Key), FromNow: c.FromNow, Resume: c.Resume}
 	watch := client.Watch
-	if c.Atomic {
+	if c.isAtomic() {
 		watch = client.AtomicWatch
 	}
 	for update, err := range watch(c.ctx, options) {
