@@ -1,9 +1,11 @@
 import { Acquisition } from "./acquire";
+import { needsLevel11, readKeys } from "./atomic-read";
 import { settle } from "./commit";
+import { PrefixDeletion } from "./delete-prefix";
 import { Engine } from "./engine";
 import { OutcomeUnknownError } from "./errors";
 import { CALL, checkFunction, checkOptions, toBound, toKeys } from "./input";
-import { toRanges, withCopiedBytes } from "./input";
+import { toAtomic, toRanges, withCopiedBytes } from "./input";
 import type { Lock, LockOptions } from "./lock";
 import { LockQueues } from "./lock-queue";
 import { Mirror, type MirrorOptions } from "./mirror";
@@ -11,7 +13,7 @@ import * as operations from "./operations";
 import { waitReady } from "./ready";
 import { HotKeys } from "./reservation";
 import type { Page, PageOptions, ScanOptions } from "./scan";
-import { WANT_KEYS, countKeys, pages, scanEntries, scanKeys, scanPage } from "./scan";
+import { countKeys, scanEntries, scanKeys, scanPage } from "./scan";
 import { Session, type SessionOptions } from "./session";
 import { type ClientOptions, Settings } from "./settings";
 import { Snapshot } from "./snapshot";
@@ -73,19 +75,33 @@ export class Client {
     return (await this.#run(head, options)) !== undefined;
   }
 
-  /** Any number of keys, each at its own moment. The result has the order of `keys`. */
-  async getMany(keys: readonly Bytes[], options: ReadOptions = {}): Promise<(Entry | undefined)[]> {
+  /**
+   * Any number of keys, in the order of `keys`. Up to 16,384 distinct keys are read at one moment,
+   * and more take several reads. The timeout applies to each request.
+   */
+  async getMany(
+    keys: readonly Bytes[],
+    options: ReadOptions & api.AtomicOptions = {},
+  ): Promise<(Entry | undefined)[]> {
     checkRead(this.#engine, "getMany", "getMany", options);
-    return eachOf(toKeys(keys), (key) => this.getEntry(key, options));
+    checkOptions("getMany", options, [...CALL, "stale", "atomic"]);
+    const [asked, atomic] = [toKeys(keys), toAtomic(options)];
+    const each = { ...options, atomic: undefined };
+    try {
+      if (atomic !== false) return await readKeys(this.#engine, asked, each, !atomic);
+    } catch (error) {
+      if (atomic || !needsLevel11(error)) throw error;
+    }
+    return eachOf(asked, async (key) =>
+      this.#run(operations.get(key, each, { acceptsParts: true }), each),
+    );
   }
 
-  /** Up to 1000 distinct keys as they were at one moment. The result has the order of `keys`. */
+  /** The same as getMany() with `atomic: true`. */
   async read(keys: readonly Bytes[], options: CallOptions = {}): Promise<(Entry | undefined)[]> {
     checkRead(this.#engine, "read", "getMany");
     checkOptions("an atomic read", options, CALL);
-    const [asked, budget] = [toKeys(keys), this.#engine.budget(options)];
-    if (asked.length === 0) return [];
-    return (await this.#engine.run(operations.read(asked, { acceptsParts: true }), budget)).entries;
+    return readKeys(this.#engine, toKeys(keys), options, false);
   }
 
   async put(key: Bytes, value: Bytes, options: api.WriteOptions = {}): Promise<api.WriteResult> {
@@ -103,19 +119,22 @@ export class Client {
     return results.filter(({ written }) => written).length;
   }
 
-  /** As deleteMany() for all keys with this prefix. The timeout applies to each step. */
-  async deletePrefix(prefix: Bytes, options: CallOptions = {}): Promise<number> {
-    checkOptions("deletePrefix", options, CALL);
-    const range = { ...options, prefix: toBound("the prefix", prefix) };
-    if (range.prefix.length === 0) {
+  /**
+   * Deletes the keys of a prefix, and counts them. The timeout applies to each step.
+   *
+   * Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted as by
+   * deleteMany() in up to three passes, so a key that is written meanwhile may stay. With
+   * `atomic: true` the call fails instead, and with false it makes one pass and no transaction.
+   */
+  async deletePrefix(prefix: Bytes, options: api.AtomicOptions = {}): Promise<number> {
+    checkOptions("deletePrefix", options, [...CALL, "atomic"]);
+    const bytes = toBound("the prefix", prefix);
+    if (bytes.length === 0) {
       throw new RangeError("the prefix is empty, which would delete all keys; give 1 byte or more");
     }
-    let deleted = 0;
-    for await (const { entries } of pages(this.#engine, range, WANT_KEYS)) {
-      const keys = entries.map(({ key }) => key);
-      deleted += await this.deleteMany(keys, options);
-    }
-    return deleted;
+    const call = { timeout: options.timeout, signal: options.signal };
+    const deleteKeys = (keys: Buffer[]) => this.deleteMany(keys, call);
+    return new PrefixDeletion(this.#engine, bytes, call, deleteKeys).run(toAtomic(options));
   }
 
   /** Adds to a decimal 64-bit integer. An absent key counts as 0. */
@@ -187,7 +206,13 @@ export class Client {
     return settle(this.#engine, error, this.#engine.budget(options)) as Promise<api.Settled<T>>;
   }
 
-  /** The entries of a range in key order. To see them at one moment, use snapshot(). */
+  /**
+   * The entries of a range in key order, as they were at one moment.
+   *
+   * A range of more than 10,000 keys or 1 MiB is read from a snapshot, and about 4 MiB are read
+   * before the first entry comes, so give a `limit` if you need only a few. A longer scan keeps its
+   * snapshot until the loop ends, and is refused with NOT_FOUND if that is lost.
+   */
   scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
     checkRead(this.#engine, "scan", "scan", options);
     return scanEntries(this.#engine, withCopiedBytes(options));
@@ -199,12 +224,16 @@ export class Client {
     return scanKeys(this.#engine, withCopiedBytes(options));
   }
 
-  /** The next `limit` entries of a range, and a cursor from which any process can go on. */
+  /**
+   * The next `limit` entries of a range, and a cursor from which any process can go on. Each page
+   * shows one state, but two pages may show different ones.
+   */
   scanPage(options: PageOptions): Promise<Page> {
     checkRead(this.#engine, "scanPage", "scan", options);
     return scanPage(this.#engine, options);
   }
 
+  /** The number of keys that a range has at one moment. */
   async count(options: ScanOptions = {}): Promise<number> {
     checkRead(this.#engine, "count", "scan", options);
     return countKeys(this.#engine, options);

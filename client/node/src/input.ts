@@ -3,7 +3,7 @@
 import { types } from "node:util";
 import { RefusedError, quote } from "./errors";
 import type { KeyRange } from "./generated/kvd/v1/kv";
-import type { Range } from "./types";
+import type { AtomicOptions, Range, ReadOptions } from "./types";
 
 export const EMPTY = Buffer.alloc(0);
 export const MAX_KEY_BYTES = 4096;
@@ -94,6 +94,14 @@ export function checkSize(what: string, field: string, bytes: number): void {
 export function toFlag(what: string, value: unknown): boolean | undefined {
   if (value === undefined || typeof value === "boolean") return value;
   throw wrongType(what, value, "true or false");
+}
+
+/** Undefined is the default, which is atomic wherever it can be. A stale read never is. */
+export function toAtomic(options: AtomicOptions & ReadOptions): boolean | undefined {
+  const atomic = toFlag("atomic", options.atomic);
+  if (!toFlag("stale", options.stale)) return atomic;
+  if (!atomic) return false;
+  throw new TypeError("a stale read cannot be atomic; leave out one of the two options");
 }
 
 export function toMilliseconds(what: string, value: unknown): number {

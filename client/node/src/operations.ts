@@ -125,7 +125,7 @@ export function get(
   return { name: "get", key, request, bytes: key.length, result };
 }
 
-/** A repeated key is read once, and has an entry at each of its positions. */
+/** For a transaction. A repeated key is read once, and has an entry at each of its positions. */
 export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operation<ReadResult> {
   const keys = [...new Map(asked.map((key) => [input.nameOf(key), key])).values()];
   const [key] = keys;
@@ -143,7 +143,8 @@ export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operat
     return { entries, reservation, contended };
   };
   const plain = { keys, omitValues: false, reserve: false, reservation: input.EMPTY };
-  const request = { read: { ...plain, acceptsParts: false, ...how } };
+  const whole = { acceptsParts: false, acceptsPieces: false, snapshot: input.EMPTY };
+  const request = { read: { ...plain, ...whole, ...how } };
   return { name: "read", key, request, bytes, result };
 }
 

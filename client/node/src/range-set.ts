@@ -5,12 +5,13 @@ import type { Engine } from "./engine";
 import type { KeyRange, RangeCheck, ScanRequest } from "./generated/kvd/v1/kv";
 import { nameOf } from "./input";
 import { toEntry } from "./operations";
-import { WANT_VALUES, operationOf } from "./scan";
+import { MAX_PAGE_BYTES, operationOf } from "./pager";
+import { WANT_VALUES } from "./scan";
 import type { Entry } from "./types";
 
-const MOST_STAMPS = 16;
+export const MOST_STAMPS = 16;
 const MOST_KEYS = 10_000;
-const PAGE = { wantStamp: true, maxBytes: 3 << 20, acceptsParts: false };
+const PAGE = { wantStamp: true, maxBytes: MAX_PAGE_BYTES, acceptsParts: false };
 
 /** A range of which all keys are known. */
 export interface Scanned {

@@ -14,7 +14,7 @@ import {
   refusedWith,
 } from "./errors";
 import type { RequestId } from "./generated/kvd/v1/kv";
-import type { Operation } from "./operations";
+import { MAX_ITEMS, type Operation } from "./operations";
 import { formatId } from "./request-ids";
 import { ShedError } from "./status";
 
@@ -22,8 +22,9 @@ import { ShedError } from "./status";
 export const LEAST_TIME = 50;
 
 export function firstLimit(operation: Operation): number {
-  if (operation.request.read?.reserve) return 3000;
-  const { scan, transact } = operation.request;
+  const { read, scan, transact } = operation.request;
+  if (read?.reserve) return 3000;
+  if (read && read.keys.length > MAX_ITEMS) return 1500;
   return (scan ?? operation.snapshot ?? transact?.items.at(-1)?.range) ? 1500 : 300;
 }
 

@@ -1,20 +1,22 @@
-// Reads a range page by page. Only one page is held, and the next one is fetched meanwhile.
+// The scans of a program: checks their options, and chooses how their pages are read.
 
+import { READ_AHEAD, pagesOfSnapshot } from "./atomic-scan";
 import type { Engine } from "./engine";
 import { type ScanRequest, type ScanResponse, ScanRequest_Want } from "./generated/kvd/v1/kv";
-import { CALL, EMPTY, checkOptions, toBytes, toFlag, toRange } from "./input";
-import { type Operation, consistencyOf, expect, toEntry } from "./operations";
-import type { Entry, Range, ReadOptions } from "./types";
+import { CALL, EMPTY, RANGE, checkOptions, toAtomic, toBytes, toFlag, toRange } from "./input";
+import { type Operation, consistencyOf, toEntry } from "./operations";
+import { MAX_PAGE_KEYS, Pager, operationOf } from "./pager";
+import type { AtomicOptions, Entry, Range, ReadOptions } from "./types";
 
 /** The timeout applies to each page. */
-export interface ScanOptions extends Range, ReadOptions {
+export interface ScanOptions extends Range, ReadOptions, AtomicOptions {
   /** In descending order. The range means the same. */
   reverse?: boolean | undefined;
   /** The scan ends after so many keys. */
   limit?: number | undefined;
-  /** The keys in one page, up to 10,000. Default: 1000. */
+  /** The keys in one page, up to 10,000. Default: 1000. An atomic scan chooses its own pages. */
   pageSize?: number | undefined;
-  /** Reads partition after partition, which is faster for many keys. */
+  /** Lets a scan that is not atomic read partition after partition, which is faster. */
   unordered?: boolean | undefined;
 }
 
@@ -33,13 +35,13 @@ export interface Page {
 
 export const { WANT_COUNT, WANT_KEYS, WANT_VALUES } = ScanRequest_Want;
 
-const OPTIONS = ["prefix", "start", "end", "reverse", "limit", "pageSize", "stale", ...CALL];
+const OPTIONS = [...RANGE, "reverse", "limit", "pageSize", "stale", "atomic", ...CALL];
 
 export function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanRequest {
   checkOptions("a scan", options, [...OPTIONS, "unordered"]);
   const range = toRange(options);
   const limit = options.pageSize ?? 1000;
-  if (!Number.isInteger(limit) || limit < 1 || limit > 10_000) {
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_PAGE_KEYS) {
     throw new RangeError(`a page of ${limit} entries is asked for; give 1 to 10000`);
   }
   const consistency = consistencyOf(options.stale);
@@ -51,6 +53,7 @@ export function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanReq
     acceptsParts: true,
     snapshot: EMPTY,
     wantStamp: false,
+    atomic: false,
   };
   return { ...range, limit, want, consistency, reverse, ...fixed };
 }
@@ -60,49 +63,40 @@ export function toLimit(limit: number): number {
   throw new RangeError(`the limit of the scan is ${limit}; give a whole number, 1 or more`);
 }
 
-export function operationOf(scan: ScanRequest): Operation<ScanResponse> {
-  return {
-    name: "scan",
-    key: scan.prefix,
-    request: { scan },
-    bytes: scan.prefix.length + scan.start.length + scan.end.length + scan.after.length,
-    result: (answer) => expect(answer.scan),
-  };
-}
-
 /** Needs an answer of every partition. */
 export function scanOfFirstKey(): Operation<ScanResponse> {
   return operationOf(requestOf({ pageSize: 1 }, WANT_KEYS));
 }
 
-export async function* pages(
+/** With a `cursor`, the call is one that returns all its entries at once. */
+async function* pages(
   engine: Engine,
   options: ScanOptions,
   want: ScanRequest_Want,
   snapshot: Buffer = EMPTY,
-  cursor: Buffer = EMPTY,
+  cursor?: Buffer,
 ): AsyncGenerator<ScanResponse, void> {
-  const first = requestOf(options, want);
-  let left = options.limit === undefined ? Infinity : toLimit(options.limit);
-  const fetch = (partition: number | undefined, after: Buffer) => {
-    const scan = { ...first, snapshot, partition, after, limit: Math.min(first.limit, left) };
-    const page = engine.run(operationOf(scan), engine.budget(options));
-    page.catch(() => undefined); // The error is thrown when the page is due, if it ever is.
-    return page;
-  };
+  const request = { ...requestOf(options, want), snapshot, after: cursor ?? EMPTY };
+  const limit = options.limit === undefined ? Infinity : toLimit(options.limit);
+  const [atomic, unordered] = [toAtomic(options), toFlag("unordered", options.unordered)];
+  const pager = new Pager({ engine, call: options, request, limit });
+  if (snapshot.length > 0) return yield* pager.rest(); // It may have only some partitions.
 
-  const wish = toFlag("unordered", options.unordered) ?? want === WANT_COUNT;
-  const isUnordered = wish && snapshot.length === 0; // A snapshot may have only some partitions.
-  const partitions = isUnordered ? await engine.partitions(engine.budget(options)) : undefined;
-  let partition = partitions === undefined ? undefined : 0;
-  for (let next: Promise<ScanResponse> | undefined = fetch(partition, cursor); next;) {
-    const page: ScanResponse = await next;
-    left -= Number(page.count);
-    const goesOn =
-      page.next.length > 0 || (partition !== undefined && ++partition < Number(partitions));
-    next = goesOn && left > 0 ? fetch(partition, page.next) : undefined;
-    yield page;
+  // Even a count that need not be atomic begins in order, because most ranges fit into one page.
+  if (atomic !== false || (want === WANT_COUNT && !unordered)) {
+    const first = await pager.next({ atomic: atomic !== false, limit: MAX_PAGE_KEYS });
+    // A cluster below feature level 11 has no atomic pages, and the default goes on without them.
+    if (first.atomic ? !pager.isDone : atomic) {
+      return yield* pagesOfSnapshot(pager, cursor ? Infinity : READ_AHEAD);
+    }
+    if (pager.isDone || !(unordered ?? want === WANT_COUNT)) {
+      yield first;
+      return yield* pager.rest();
+    }
+  } else if (!unordered) {
+    return yield* pager.rest();
   }
+  yield* new Pager(pager.scan, await engine.partitions(engine.budget(options))).rest();
 }
 
 export async function* scanEntries(

@@ -1,31 +1,25 @@
 // Reads ranges as they were at one moment.
 
 import type { Engine } from "./engine";
-import type { KeyRange, SnapshotRequest } from "./generated/kvd/v1/kv";
-import { CALL, EMPTY, checkOptions, toBytes, toRanges, withCopiedBytes } from "./input";
-import { type Operation, expect } from "./operations";
+import type { KeyRange } from "./generated/kvd/v1/kv";
+import { CALL, checkOptions, toBytes, toRanges, withCopiedBytes } from "./input";
+import { OwnedSnapshot } from "./owned-snapshot";
 import type { Page, PageOptions, ScanOptions } from "./scan";
 import { countKeys, scanEntries, scanKeys, scanPage } from "./scan";
 import type { CallOptions, Entry, Ranges } from "./types";
 
-const LONGEST_RELEASE = 500;
-
-function operationOf(snapshot: SnapshotRequest): Operation<Buffer> {
-  const key = snapshot.ranges[0]?.prefix ?? EMPTY;
-  const result: Operation<Buffer>["result"] = (answer) => expect(answer.snapshot).token;
-  return { name: "snapshot", key, request: {}, snapshot, bytes: 0, result };
-}
-
 /**
  * Scans as a Client does, within its ranges. If it has one, a scan without a range reads that.
- * Reads are refused with NOT_FOUND once it is lost: it was released, is a minute idle or ten
- * minutes old, or an owner has changed. It does not keep the process alive.
+ * Reads are refused with NOT_FOUND once it is lost: it was released, is a day old, was neither read
+ * nor renewed for a minute, or all replicas of a partition have restarted. The client that took it
+ * renews it until it is closed or detached. It does not keep the process alive.
  */
 export class Snapshot {
   readonly #engine: Engine;
   readonly #token: Buffer;
   readonly #ranges: KeyRange[];
-  #isOwned = false;
+  /** Undefined if it was opened by its token. */
+  #owned: OwnedSnapshot | undefined;
 
   /** @internal */
   constructor(engine: Engine, token: unknown, ranges: KeyRange[]) {
@@ -41,9 +35,10 @@ export class Snapshot {
   static async take(engine: Engine, given: Ranges, options: CallOptions): Promise<Snapshot> {
     checkOptions("a snapshot", options, CALL);
     const ranges = toRanges(given);
-    const token = await engine.run(operationOf({ ranges, release: EMPTY }), engine.budget(options));
-    const snapshot = new Snapshot(engine, token, ranges);
-    snapshot.#isOwned = true;
+    const owned = await OwnedSnapshot.take(engine, { ranges, replicated: true }, options);
+    const snapshot = new Snapshot(engine, owned.token, ranges);
+    snapshot.#owned = owned;
+    owned.keepAlive(snapshot, "detach"); // It is not released, because its token may be in use.
     return snapshot;
   }
 
@@ -68,18 +63,15 @@ export class Snapshot {
     return countKeys(this.#engine, this.#withRange(options), this.#token);
   }
 
-  /** Gives up the snapshot without releasing it, and returns its token. */
+  /** Returns the token, and leaves the snapshot to expire a minute after its last use. */
   detach(): Buffer {
-    this.#isOwned = false;
+    this.#owned?.detach();
     return this.token;
   }
 
   /** Releases a snapshot that is owned, in half a second at most. Never fails. */
   async close(): Promise<void> {
-    if (!this.#isOwned || this.#engine.isClosed) return;
-    const release = operationOf({ ranges: [], release: this.detach() });
-    const budget = this.#engine.budget({ timeout: LONGEST_RELEASE });
-    await this.#engine.run(release, budget).catch(() => undefined); // The nodes drop an idle one.
+    await this.#owned?.release();
   }
 
   #withRange<T extends ScanOptions>(options: T): T {

@@ -15,6 +15,16 @@ export interface ReadOptions extends CallOptions {
   stale?: boolean | undefined;
 }
 
+export interface AtomicOptions extends CallOptions {
+  /**
+   * By default a call shows one state of the store, but goes on without that promise beyond its
+   * limits, and during an upgrade from 0.13.0. With true it fails instead, and cannot be stale.
+   * With false it handles each key, or each partition of a page, at its own moment. It then needs
+   * no snapshot, and survives any restart.
+   */
+  atomic?: boolean | undefined;
+}
+
 export interface RepeatOptions extends CallOptions {
   /** OutcomeUnknownError.requestId, to repeat that write. It is applied at most once. */
   requestId?: string | undefined;

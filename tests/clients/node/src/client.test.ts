@@ -103,6 +103,10 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
       [client.scanPage({} as never), /^RangeError: the limit of the scan is undefined/],
       [client.scan({ reverse: true, unordered: true }).next(), /^TypeError.*not both/],
       [client.settle(new kvd.OutcomeUnknownError("", "1:1@1")), /^TypeError: settle takes/],
+      [client.count({ atomic: true, stale: true }), /^TypeError: a stale read cannot be atomic/],
+      [client.getMany(["bad"], { atomic: true, stale: true }), /^TypeError: a stale read/],
+      [client.deletePrefix("bad", { atomic: 0 as never }), /^TypeError: atomic has the type/],
+      [client.deletePrefix("bad", { limit: 1 } as never), /^TypeError.*no option "limit"/],
       [client.count("bad" as never), /^TypeError.*give an object/],
       [client.mirror(undefined as never), /^TypeError: the prefix/],
     ];
@@ -122,7 +126,7 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     const client = clientAt(t, node.address);
     const keys = Array.from({ length: 50 }, (_, at) => `range/${100 + at}`);
     await Promise.all([...keys, "rangf"].map((key) => client.put(key, key)));
-    const range = { prefix: "range/", pageSize: 7 };
+    const range = { prefix: "range/", pageSize: 7, atomic: false };
     assert.deepEqual((await collect(client.keys(range))).map(String), keys);
     const unordered = await collect(client.scan({ ...range, unordered: true }));
     assert.notDeepEqual(
@@ -132,6 +136,7 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.deepEqual(unordered.map(({ value }) => String(value)).sort(), keys);
     assert.equal(await clientAt(t, node.address).count({ ...range, start: "range/110" }), 40);
     assert.equal(await client.count({ ...range, limit: 9 }), 9);
+    assert.equal(await client.count({ ...range, unordered: true }), 50);
     assert.equal((await collect(client.keys({ ...range, limit: 9, unordered: true }))).length, 9);
     assert.deepEqual([await client.exists("rangf"), await client.exists("range")], [true, false]);
   });

@@ -46,6 +46,9 @@ interface Request {
   amount: number;
   gated?: boolean;
   gate_between?: boolean;
+  gate_after?: number;
+  take?: number;
+  summary?: boolean;
   total?: string;
   count?: string;
   guard?: number;
@@ -98,6 +101,10 @@ async function aborted({ signal }: AbortController): Promise<void> {
 
 function limits(request: Request, call: Call): kvd.CallOptions {
   return { timeout: request.timeout_ms, signal: call.cancel.signal };
+}
+
+function atomically(request: Request, call: Call): kvd.AtomicOptions {
+  return { ...limits(request, call), atomic: request.atomic };
 }
 
 function terms(request: Request) {
@@ -207,6 +214,22 @@ const runFunction: Handler = (client, request, call) => {
   return client.transact(body, limits(request, call));
 };
 
+const scan: Handler = async (client, request, call) => {
+  const entries = [];
+  const summary = { count: 0, bytes: 0 };
+  const reader = snapshots.get(request.snapshot) ?? client;
+  for await (const each of reader.scan({ ...range(request), ...atomically(request, call) })) {
+    if (request.summary) summary.bytes += each.value.length;
+    else entries.push(entry(each));
+    if (++summary.count === request.gate_after) {
+      print({ id: request.id, note: { delivered: summary.count } });
+      await Promise.race([aborted(call.proceed), aborted(call.cancel)]);
+    }
+    if (summary.count === request.take) break;
+  }
+  return request.summary ? summary : { entries };
+};
+
 const snapshot: Handler = (client, request, call) => {
   const hold = async (taken: kvd.Snapshot) => {
     snapshots.set(request.id, taken);
@@ -306,7 +329,10 @@ const handlers: Record<string, Handler> = {
     return {};
   },
   count: async (client, r, call) => ({
-    count: await (snapshots.get(r.snapshot) ?? client).count({ ...bounds(r), ...limits(r, call) }),
+    count: await (snapshots.get(r.snapshot) ?? client).count({
+      ...bounds(r),
+      ...atomically(r, call),
+    }),
   }),
   watch,
   lock,
@@ -323,7 +349,7 @@ const handlers: Record<string, Handler> = {
     return { sums: await Promise.all(Array.from({ length: r.times }, one)) };
   },
   get_many: async (client, r, call) => ({
-    entries: (await client.getMany(r.keys.map(bytes), limits(r, call))).map(entry),
+    entries: (await client.getMany(r.keys.map(bytes), atomically(r, call))).map(entry),
   }),
   read: async (client, r, call) => ({
     entries: (await client.read(r.keys.map(bytes), limits(r, call))).map(entry),
@@ -333,23 +359,17 @@ const handlers: Record<string, Handler> = {
   }),
   batch: async (client, r, call) => outcome(await client.batch(items(r), options(r, call))),
   transact: async (client, r, call) => outcome(await client.transact(items(r), options(r, call))),
-  scan: async (client, r, call) => {
-    const entries = [];
-    const reader = snapshots.get(r.snapshot) ?? client;
-    for await (const each of reader.scan({ ...range(r), ...limits(r, call) }))
-      entries.push(entry(each));
-    return { entries };
-  },
+  scan,
   scan_page: async (client, r, call) => {
     const page = await (snapshots.get(r.snapshot) ?? client).scanPage({
       ...range(r),
-      ...limits(r, call),
+      ...atomically(r, call),
       cursor: maybeBytes(r.cursor),
     });
     return { entries: page.entries.map(entry), cursor: page.cursor && text(page.cursor) };
   },
   delete_prefix: async (client, r, call) => ({
-    deleted: await client.deletePrefix(bytes(r.prefix), limits(r, call)),
+    deleted: await client.deletePrefix(bytes(r.prefix), atomically(r, call)),
   }),
   settle: (client, r, call) =>
     client.settle(unknowns.get(r.target) as kvd.OutcomeUnknownError, limits(r, call)),
