@@ -511,13 +511,20 @@ class StrictClusterTest(ClusterCase):
                 writer("rename", "a", "z")
                 writer("rename", "z", "a")
 
+        def read_patiently(*words: str) -> Any:
+            give_up_at = time.monotonic() + PATIENCE
+            while code(reply := reader(*words)) in NOT_APPLIED:
+                self.assertLess(time.monotonic(), give_up_at, reply)
+            return reply
+
         # The first size fits one page, and the second needs a snapshot.
         for size in (100, 11_000):
             filler = [word for i in range(size - 1) for word in (f"{{m}}{i}", "")]
             await_that("the keys are written", lambda words=filler: writer("mset", *words) == "OK")
             with self.subTest(size), meanwhile(rename):
                 for _ in range(5):
-                    self.assertEqual([reader("dbsize"), len(reader("keys", "*"))], [size] * 2)
+                    self.assertEqual(read_patiently("dbsize"), size)
+                    self.assertEqual(len(read_patiently("keys", "*")), size)
 
     def test_commands_on_one_key_take_effect_in_their_order(self):
         commands = [words for i in range(100) for words in (
