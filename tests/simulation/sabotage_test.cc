@@ -64,7 +64,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"get-ignores-intent", 15},
     {"hold-ignores-intents", 1},
     {"hold-skips-catch-up", 2},
-    {"hold-skips-drain", 3},
+    {"hold-skips-drain", 11},
     {"home-does-not-prepare", 1},
     {"ignore-replica-ids", 15},
     {"index-ignores-intents", 3},
