@@ -5,6 +5,8 @@ kvd_module(client EXCEPTIONS
           api/lock_acquisition.cc api/reservation.cc api/transact.cc api/transaction.cc
           api/transaction_run.cc api/wait_ready.cc api/watch.cc
           api/scanned_ranges.cc api/session.cc api/session_partition.cc api/snapshot.cc
+          api/atomic_read.cc api/ordered_scan.cc api/owned_snapshot.cc api/prefix_deletion.cc
+          api/range_reader.cc api/range_walk.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc

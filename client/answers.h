@@ -130,6 +130,9 @@ struct ScanPage {
 
   // The cursor for ScanOptions::after. Only an empty cursor ends a scan; an empty page does not.
   std::string next{};
+
+  // The nodes have confirmed that the page shows its keys as they were at one moment.
+  bool atomic = false;
 };
 
 enum class NodeState : uint8_t {

@@ -48,10 +48,13 @@ namespace kvd::client {
 // No cluster accepts a larger value, so the client rejects one without sending it.
 inline constexpr uint64_t kMaxValueBytes = uint64_t{4} << 20U;
 
-// Limits of one batch, transaction or atomic read: the size of its data, and the number of its
-// keys.
+// Limits of one batch or transaction: the size of its data, and the number of its keys.
 inline constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20U;
 inline constexpr size_t kMaxBatchItems = 1000;
+
+// The most distinct keys of one atomic read. The keys themselves may take up to kMaxBatchBytes.
+// Below feature level 11, a read has the limits of a transaction.
+inline constexpr size_t kMaxReadKeys = 16'384;
 
 // Limits of the ranges of one snapshot or transaction, and of the keys in those of a transaction.
 inline constexpr size_t kMaxRanges = 16;
@@ -145,6 +148,14 @@ enum class Consistency : uint8_t {
 struct ReadOptions {
   std::optional<Duration> timeout{};
   Consistency consistency = Consistency::kLinearizable;
+  std::optional<bool> atomic{};  // For GetMany() and Count(), as in ScanOptions.
+};
+
+struct DeletePrefixOptions {
+  std::optional<Duration> timeout{};
+
+  // True: delete all keys in one transaction, or fail. False: scan once, and delete key by key.
+  std::optional<bool> atomic{};
 };
 
 // The options of a write. The write is applied only if all `if_...` conditions that are set hold.
@@ -224,6 +235,11 @@ struct ScanOptions {
   std::string after{};
   bool reverse = false;    // In descending order. The range means the same.
   std::string snapshot{};  // Snapshot::token(), to read from that snapshot. Empty: the latest keys.
+
+  // Whether the call shows the range as it was at one moment. If this is unset, it does, unless it
+  // is stale, has `partition`, or meets a cluster below feature level 11. True: it does, or fails.
+  // False: every partition of every page may be of another moment, and no snapshot is needed.
+  std::optional<bool> atomic{};
 };
 
 class Core;
@@ -298,22 +314,30 @@ class Client {
   // the function may run again. After an error the outcome is still unknown: call Settle() again.
   Result<bool> Settle(const Error& unknown, CallOptions options = {}) const;
 
-  // Returns keys of any partitions as they were at one moment, in the order of `keys`.
+  // Returns up to kMaxReadKeys keys of any partitions as they were at one moment, in the order of
+  // `keys`. Values above 4 MiB in total come in several responses, each with its own timeout.
   Result<std::vector<GetAnswer>> Read(const std::vector<std::string>& keys,
                                       CallOptions options = {}) const;
 
-  // Get or delete several keys, which may be in any partitions. The operations are not atomic
-  // together. The results are in the order of `keys`. The first call opens an internal Pipeline.
+  // Like Read(), but a key that is refused does not fail the others, and more keys take several
+  // reads. The keys are read separately, each at its own moment, if `atomic` is false, if the read
+  // is stale, or if a cluster below feature level 11 cannot read so much at once. If `atomic` is
+  // true, the keys are read by one Read() or not at all.
   [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
                                                        ReadOptions options = {}) const;
+
+  // Deletes several keys, which may be in any partitions. The deletions are not atomic together.
+  // The results are in the order of `keys`. The first call opens an internal Pipeline.
   [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
                                                              CallOptions options = {}) const;
 
-  // Returns one page of the keys in a range. To read all pages, see scan.h.
+  // Returns one page of the keys in a range, as they were at one moment. Two pages may be of
+  // different moments. To read all pages at one moment, see scan.h.
   Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options = {}) const;
 
   // Like Scan(), but reads on until it has `count` entries. Only the end of the range gives fewer.
-  // ScanPage::next continues behind them, also in another process.
+  // ScanPage::next continues behind them, also in another process. If the entries do not fit into
+  // one page, the call reads them from a snapshot of its own.
   Result<ScanPage> List(const KeyRange& range, uint64_t count, ScanOptions options = {}) const;
 
   // Keeps 1 to kMaxRanges ranges as they are at one moment during the call: see snapshot.h. A key
@@ -322,11 +346,22 @@ class Client {
                                     CallOptions options = {}) const;
 
   // Deletes the keys that begin with `prefix`, which must not be empty, and returns their number.
-  // It is not atomic: after an error of any kind some keys may be gone, and another call deletes
-  // the rest. The timeout applies to each page and each deletion.
-  Result<uint64_t> DeletePrefix(std::string_view prefix, CallOptions options = {}) const;
+  // Up to kMaxBatchItems keys are deleted in one transaction. If there are more, or after three
+  // conflicts, it deletes key by key until a scan finds the prefix empty, but for at most three
+  // scans. After an error some keys may then be gone, and another call deletes the rest. The
+  // timeout applies to the transaction, to each page and to each deletion.
+  Result<uint64_t> DeletePrefix(std::string_view prefix, CallOptions options = {}) const {
+    return DeletePrefixWith(prefix, {.timeout = options.timeout});
+  }
 
-  // Counts the keys in a range by scanning each partition. The timeout applies to each page.
+  // This overload is a template for the same reason as that of Increment().
+  template <typename = void>
+  Result<uint64_t> DeletePrefix(std::string_view prefix, const DeletePrefixOptions& options) const {
+    return DeletePrefixWith(prefix, options);
+  }
+
+  // Counts the keys that a range has at one moment. Up to kMaxPageEntries keys take one request.
+  // More are counted partition by partition in a snapshot. The timeout applies to each request.
   Result<uint64_t> Count(const KeyRange& range = {}, ReadOptions options = {}) const;
 
   // Waits until every partition has an owner with a majority, also for nodes that are not started
@@ -348,10 +383,10 @@ class Client {
  private:
   friend class Admin;
   friend class Lock;
-  friend class PageFetcher;
   friend class PartitionReader;
   friend class PartsReader;
   friend class PartsWriter;
+  friend class RangeReader;
   friend class Watcher;
   friend class Mirror;
   friend class Session;
@@ -361,7 +396,8 @@ class Client {
 
   Result<IncrementAnswer> IncrementWith(std::string_view key, int64_t by,
                                         const WriteOptions& options) const;
-  Result<uint64_t> CountWith(const KeyRange& range, ScanOptions options) const;
+  Result<uint64_t> DeletePrefixWith(std::string_view prefix,
+                                    const DeletePrefixOptions& options) const;
 
   std::shared_ptr<Core> core_;
 };

@@ -47,7 +47,8 @@ struct PartsReadOptions {
   Version since = 0;
 
   // To read the snapshot of a PartitionReader: the index of its page that has the key, and its cut.
-  // Read the parts before that reader's next page.
+  // Read the parts before that reader's next page. `cut` may instead be the token of a snapshot
+  // that has the key, from feature level 11 on.
   Index index = 0;
   std::string cut{};
 

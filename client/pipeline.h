@@ -55,7 +55,9 @@ class Pipeline {
   // Waits until all operations have completed or timed out. Must not run in a Done callback.
   ~Pipeline();
 
-  // Asynchronous versions of Client's methods. They return once the operation is queued.
+  // Asynchronous versions of Client's methods. They return once the operation is queued. Each is
+  // one request, so Read() returns at most 4 MiB of values, and a Scan() whose `atomic` is true
+  // needs feature level 11.
   void Get(std::string_view key, Done<GetAnswer> done, const ReadOptions& options = {});
   void Exists(std::string_view key, Done<ExistsAnswer> done, const ReadOptions& options = {});
   void Put(std::string_view key, std::string_view value, Done<PutAnswer> done,

@@ -9,13 +9,19 @@
 //     std::cout << (*entry)->key << "\n";
 //   }
 //
-// A key that exists throughout the scan is returned exactly once, even if nodes fail. A key created
-// or deleted during the scan is returned at most once. The timeout applies to each page. After an
-// error the next call requests the same page again, so nothing is skipped.
+// All pages show the range as it was at one moment. A scan that needs more than one page takes a
+// snapshot for that, renews it while the object lives, and releases it at its end. If the snapshot
+// is lost before anything was returned, the scan starts again by itself. A later loss fails the
+// scan with NOT_FOUND. After any other error the next call requests the same page again, so nothing
+// is skipped. The timeout applies to each request.
+//
+// If ScanOptions::atomic is false, a key that exists throughout the scan is returned exactly once,
+// even if nodes fail. A key created or deleted during the scan is returned at most once.
 //
 // Both classes share the connections of a Client, and may outlive that Client.
 //
-// Threading: confined to one thread at a time. Background threads prefetch pages.
+// Threading: confined to one thread at a time. A scan of several pages has background threads,
+// which prefetch pages and renew the snapshot.
 #pragma once
 
 #include <cstddef>
@@ -30,15 +36,17 @@
 
 namespace kvd::client {
 
-class PageFetcher;
-class WalkPosition;
+class OrderedScan;
+class RangeWalk;
 
-// Reads a range in key order, and prefetches one page. Each page queries all partitions, unless the
-// prefix contains a key tag such as {u42}, which selects one partition (common/key_placement.h).
+// Reads a range in key order. It reads about 4 MiB ahead before it returns anything, so most scans
+// have released their snapshot by then. A longer scan starts again, and is then one page ahead.
+// Each page queries all partitions, unless the prefix contains a key tag such as {u42}, which
+// selects one partition (common/key_placement.h).
 class ScanIterator {
  public:
-  // Sends no request yet. ScanOptions::limit is the size of a page. The scan ends after `total`
-  // entries.
+  // Sends no request yet. The scan ends after `total` entries. ScanOptions::limit is the size of a
+  // page, but an atomic scan that begins with Next() uses the longest pages.
   ScanIterator(const Client& client, KeyRange range, ScanOptions options = {},
                uint64_t total = UINT64_MAX);
 
@@ -54,13 +62,14 @@ class ScanIterator {
   Result<std::optional<ScanPage>> NextPage();
 
  private:
-  std::unique_ptr<PageFetcher> fetcher_;
+  std::unique_ptr<OrderedScan> scan_;
   ScanPage page_;
   size_t taken_ = 0;  // Entries of `page_` already returned.
 };
 
 // Reads a range partition by partition, with four partitions in progress at a time. If the prefix
-// contains a key tag, only the partition of that tag is read.
+// contains a key tag, only the partition of that tag is read. A range that fits into one page takes
+// one request, however many partitions there are.
 class PartitionWalk {
  public:
   // Starts a walk by fetching the partition map. Fails with kBadRequest unless ScanOptions::after
@@ -71,20 +80,24 @@ class PartitionWalk {
   PartitionWalk& operator=(PartitionWalk&&) noexcept;
   ~PartitionWalk();
 
-  // Returns the next page, or nullopt at the end. A page may come from any partition and be empty.
+  // Returns the next page, or nullopt at the end. A page may come from any partitions and be empty.
   Result<std::optional<ScanPage>> NextPage();
 
   // Returns an ASCII token. Passed as ScanOptions::after, it resumes after the pages read so far.
+  // The resumed walk shows a later state than this one.
   [[nodiscard]] std::string position() const;
+
+  // Returns the token of the snapshot that the latest page is from, or an empty string. Pass it as
+  // PartsReadOptions::cut to read that page's keys with parts in the same state.
+  [[nodiscard]] std::string snapshot() const;
 
   [[nodiscard]] uint32_t partitions() const;
   [[nodiscard]] uint32_t partitions_done() const;
 
  private:
-  PartitionWalk(std::unique_ptr<PageFetcher> fetcher, std::unique_ptr<WalkPosition> position);
+  explicit PartitionWalk(std::unique_ptr<RangeWalk> walk);
 
-  std::unique_ptr<PageFetcher> fetcher_;
-  std::unique_ptr<WalkPosition> position_;
+  std::unique_ptr<RangeWalk> walk_;
 };
 
 }  // namespace kvd::client

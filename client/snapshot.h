@@ -4,8 +4,11 @@
 //   if (!snapshot.ok()) return Complain(snapshot.error());
 //   kvd::client::ScanIterator accounts = snapshot->Iterate();
 //
-// A snapshot is lost when it is a minute idle or ten minutes old, or when a partition gets another
-// owner. Its scans are then refused with NOT_FOUND: take a new one, and read from the start.
+// The object that owns a snapshot renews it, on a thread of its own. The snapshot survives a change
+// of owners and the loss of a node. It is lost when it has been neither read nor renewed for a
+// minute, when it is a day old, or after a minute on a full disk. Its scans are then refused with
+// NOT_FOUND: take a new one, and read from the start. Below feature level 11 it is not renewed, and
+// is also lost after ten minutes, or when a partition gets another owner.
 //
 // A snapshot may outlive its Client.
 //
@@ -21,6 +24,8 @@
 #include "client/scan.h"
 
 namespace kvd::client {
+
+class OwnedSnapshot;
 
 class Snapshot {
  public:
@@ -45,7 +50,7 @@ class Snapshot {
   // Opaque bytes for Open() and ScanOptions::snapshot.
   [[nodiscard]] const std::string& token() const { return token_; }
 
-  // Gives up the ownership, so that the snapshot outlives this object.
+  // Gives up the ownership, so that the snapshot outlives this object. It is no longer renewed.
   void Detach();
 
   // Ends the snapshot for all its readers. Takes half a second at most; if no node answers, the
@@ -54,7 +59,6 @@ class Snapshot {
 
  private:
   friend class Client;
-  struct Ownership;
 
   Snapshot(std::shared_ptr<Core> core, std::string token, KeyRange only_range);
 
@@ -64,7 +68,7 @@ class Snapshot {
   Client client_;
   std::string token_;
   KeyRange only_range_;
-  std::unique_ptr<Ownership> ownership_;
+  std::unique_ptr<OwnedSnapshot> owned_;
 };
 
 }  // namespace kvd::client

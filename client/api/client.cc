@@ -1,39 +1,27 @@
 #include "client/client.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-#include "client/api/page_fetcher.h"
+#include "client/api/range_reader.h"
+#include "client/api/range_walk.h"
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
 #include "client/engine/core.h"
-#include "client/scan.h"
 
 namespace kvd::client {
 namespace {
 
-// Deletes the keys of a page, counts those that existed, and returns the first error.
-std::optional<Error> DeletePage(const Client& client, const ScanPage& page, CallOptions options,
-                                uint64_t& deleted) {
-  std::vector<std::string> keys;
-  for (const ScanEntry& entry : page.entries) keys.push_back(entry.key);
-  std::optional<Error> error;
-  for (const auto& answer : client.DeleteMany(keys, options)) {
-    if (answer.ok() && answer->version) ++deleted;
-    if (!answer.ok() && !error) error = answer.error();
+// Appends the entries of the pages to `list`, which then has the cursor of the last page.
+Result<ScanPage> Joined(ScanPage list, Result<RangeReader::Pages> rest) {
+  if (!rest.ok()) return rest.error();
+  for (ScanPage& page : rest->pages) {
+    std::ranges::move(page.entries, std::back_inserter(list.entries));
+    list.next = std::move(page.next);
   }
-  return error;
-}
-
-Error PartlyDeleted(Error error, uint64_t deleted) {
-  error.metadata.erase("request_id");  // It is that of one key.
-  error.metadata["deleted"] = std::to_string(deleted);
-  error.message +=
-      fmt::format("; {} keys are known to be deleted, call again for the rest", deleted);
-  return error;
+  list.count = list.entries.size();
+  return list;
 }
 
 }  // namespace
@@ -54,53 +42,39 @@ Client Client::With(const std::optional<Uuid>& cluster_id,
   return Client(core_->With(cluster_id, learned));
 }
 
+Result<ScanPage> Client::Scan(const KeyRange& range, const ScanOptions& options) const {
+  const RangeReader reader(*this, range);
+  auto page = reader.Page(options);
+  if (!page.ok() || !NeedsSnapshot(options, *page, /*is_enough=*/true)) return page;
+  return reader.ReadInSnapshot<ScanPage>(options,
+                                         [&](const ScanOptions& in) { return reader.Page(in); });
+}
+
 Result<ScanPage> Client::List(const KeyRange& range, uint64_t count, ScanOptions options) const {
   if (count == 0) return BadRequest("a list of 0 entries is asked for; ask for 1 or more");
   if (options.want == Want::kCount) return BadRequest("a list has entries; to count, use Count()");
-  ScanPage list;
-  do {
-    options.limit = PageLimit(options.limit, count - list.count);
-    auto page = Scan(range, options);
-    if (!page.ok()) return page;
-    std::ranges::move(page->entries, std::back_inserter(list.entries));
-    list.count = list.entries.size();
-    options.after = list.next = page->next;
-  } while (list.count < count && !list.next.empty());
-  return list;
-}
-
-Result<uint64_t> Client::DeletePrefix(std::string_view prefix, CallOptions options) const {
-  if (prefix.empty()) {
-    return BadRequest("the prefix is empty, which would delete all keys; give at least 1 byte");
+  if (options.limit == 0 && AsksForOneState(options)) options.limit = kMaxPageEntries;
+  options.limit = PageLimit(options.limit, count);
+  RangeReader reader(*this, range);
+  auto first = reader.Page(options);
+  if (!first.ok()) return first;
+  const bool is_enough = IsLastPage(*first, count);
+  if (NeedsSnapshot(options, *first, is_enough)) {
+    reader.PreferLongPages();
+    const auto read = [&](const ScanOptions& in) { return reader.ReadPages(in, count); };
+    return Joined({.atomic = true}, reader.ReadInSnapshot<RangeReader::Pages>(options, read));
   }
-  ScanIterator scan(*this, {.prefix = std::string(prefix)},
-                    {.timeout = options.timeout, .want = Want::kKeys});
-  uint64_t deleted = 0;
-  while (true) {
-    const auto page = scan.NextPage();
-    if (!page.ok()) return PartlyDeleted(page.error(), deleted);
-    if (!*page) return deleted;
-    if (auto error = DeletePage(*this, **page, options, deleted)) {
-      return PartlyDeleted(*std::move(error), deleted);
-    }
-  }
+  if (is_enough) return first;
+  options.after = first->next;
+  options.atomic = false;
+  auto rest = reader.ReadPages(options, count - first->entries.size());
+  return Joined(*std::move(first), std::move(rest));
 }
 
 Result<uint64_t> Client::Count(const KeyRange& range, ReadOptions options) const {
-  return CountWith(range, {.timeout = options.timeout, .consistency = options.consistency});
-}
-
-Result<uint64_t> Client::CountWith(const KeyRange& range, ScanOptions options) const {
-  options.want = Want::kCount;
-  auto walk = PartitionWalk::Open(*this, range, std::move(options));
-  if (!walk.ok()) return walk.error();
-  uint64_t count = 0;
-  while (true) {
-    const auto page = walk->NextPage();
-    if (!page.ok()) return page.error();
-    if (!*page) return count;
-    count += (*page)->count;
-  }
+  return CountKeysOf(
+      *this, range,
+      {.timeout = options.timeout, .consistency = options.consistency, .atomic = options.atomic});
 }
 
 Result<Ring> Client::GetRing(CallOptions options) const {

@@ -1,6 +1,8 @@
 #include <future>
 #include <utility>
 
+#include "client/api/atomic_read.h"
+#include "client/api/submit.h"
 #include "client/client.h"
 #include "client/engine/core.h"
 #include "client/pipeline.h"
@@ -10,36 +12,6 @@ namespace {
 
 WriteOptions AsWriteOptions(const RepeatOptions& options) {
   return {.timeout = options.timeout, .request_id = options.request_id};
-}
-
-template <typename Answer>
-std::future<Result<Answer>> SubmitForFuture(Core& core, Result<Op> op) {
-  std::promise<Result<Answer>> promise;
-  auto future = promise.get_future();
-  core.Submit<Answer>(std::move(op), [promise = std::move(promise)](Result<Answer> result) mutable {
-    promise.set_value(std::move(result));
-  });
-  return future;
-}
-
-// Runs one operation per key and returns the results. Submits all before it waits for any.
-template <typename Answer, typename MakeOp>
-std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<std::string>& keys,
-                                          MakeOp make_op) {
-  std::vector<std::future<Result<Answer>>> futures;
-  futures.reserve(keys.size());
-  for (const std::string& key : keys)
-    futures.push_back(SubmitForFuture<Answer>(core, make_op(key)));
-  std::vector<Result<Answer>> results;
-  results.reserve(keys.size());
-  for (auto& future : futures) results.push_back(future.get());
-  return results;
-}
-
-std::vector<Result<GetAnswer>> GetEach(Core& core, const std::vector<std::string>& keys,
-                                       const ReadOptions& options) {
-  return SubmitForEach<GetAnswer>(
-      core, keys, [&](const auto& key) { return Op::Get(key, /*omit_value=*/false, options); });
 }
 
 std::vector<Result<DeleteAnswer>> DeleteEach(Core& core, const std::vector<std::string>& keys,
@@ -95,16 +67,12 @@ Result<TransactAnswer> Client::Transact(const std::vector<BatchItem>& items,
 Result<std::vector<GetAnswer>> Client::Read(const std::vector<std::string>& keys,
                                             CallOptions options) const {
   if (keys.empty()) return std::vector<GetAnswer>();
-  return core_->Execute<std::vector<GetAnswer>>(Op::Read(keys, /*omit_values=*/false, options));
-}
-
-Result<ScanPage> Client::Scan(const KeyRange& range, const ScanOptions& options) const {
-  return core_->Execute<ScanPage>(Op::Scan(range, options));
+  return ReadAllPieces(*core_, Op::Read(keys, /*omit_values=*/false, options, kMaxReadKeys));
 }
 
 std::vector<Result<GetAnswer>> Client::GetMany(const std::vector<std::string>& keys,
                                                ReadOptions options) const {
-  return GetEach(*core_, keys, options);
+  return GetManyKeys(*core_, keys, options);
 }
 
 std::vector<Result<DeleteAnswer>> Client::DeleteMany(const std::vector<std::string>& keys,
@@ -195,8 +163,8 @@ std::future<Result<TransactAnswer>> Pipeline::Transact(const std::vector<BatchIt
 void Pipeline::Read(const std::vector<std::string>& keys, Done<std::vector<GetAnswer>> done,
                     const CallOptions& options) {
   if (keys.empty()) return done(std::vector<GetAnswer>());
-  core_->Submit<std::vector<GetAnswer>>(Op::Read(keys, /*omit_values=*/false, options),
-                                        std::move(done));
+  core_->Submit<std::vector<GetAnswer>>(
+      Op::Read(keys, /*omit_values=*/false, options, kMaxReadKeys), std::move(done));
 }
 
 std::future<Result<std::vector<GetAnswer>>> Pipeline::Read(const std::vector<std::string>& keys,
@@ -206,8 +174,8 @@ std::future<Result<std::vector<GetAnswer>>> Pipeline::Read(const std::vector<std
     nothing.set_value(std::vector<GetAnswer>());
     return nothing.get_future();
   }
-  return SubmitForFuture<std::vector<GetAnswer>>(*core_,
-                                                 Op::Read(keys, /*omit_values=*/false, options));
+  return SubmitForFuture<std::vector<GetAnswer>>(
+      *core_, Op::Read(keys, /*omit_values=*/false, options, kMaxReadKeys));
 }
 
 void Pipeline::Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options) {
@@ -220,7 +188,7 @@ std::future<Result<ScanPage>> Pipeline::Scan(const KeyRange& range, const ScanOp
 
 std::vector<Result<GetAnswer>> Pipeline::GetMany(const std::vector<std::string>& keys,
                                                  const ReadOptions& options) {
-  return GetEach(*core_, keys, options);
+  return GetManyKeys(*core_, keys, options);
 }
 
 std::vector<Result<DeleteAnswer>> Pipeline::DeleteMany(const std::vector<std::string>& keys,

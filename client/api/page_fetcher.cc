@@ -2,21 +2,12 @@
 
 #include <utility>
 
-#include "client/engine/core.h"
 #include "client/net/fork.h"
 
 namespace kvd::client {
 
-uint32_t PageLimit(uint32_t limit, uint64_t left) {
-  constexpr uint32_t kDefaultPageEntries = 1000;
-  return left < (limit == 0 ? kDefaultPageEntries : limit) ? static_cast<uint32_t>(left) : limit;
-}
-
-PageFetcher::PageFetcher(const Client& client, KeyRange range, ScanOptions options)
-    : core_(client.core_),
-      range_(std::move(range)),
-      options_(std::move(options)),
-      context_(core_->CurrentContext()) {}
+PageFetcher::PageFetcher(const RangeReader& reader, ScanOptions options)
+    : reader_(reader), options_(std::move(options)) {}
 
 PageFetcher::~PageFetcher() {
   {
@@ -42,7 +33,7 @@ std::optional<PageFetcher::Fetched> PageFetcher::Take() {
   --underway_;
   if (!fetched.page.ok()) {
     Add(fetched.cursor);
-  } else if (!fetched.page->next.empty() && fetched.page->entries.size() < fetched.cursor.left) {
+  } else if (!IsLastPage(*fetched.page, fetched.cursor.left)) {
     Request({fetched.cursor.partition, fetched.page->next,
              fetched.cursor.left - fetched.page->entries.size()});
   }
@@ -60,9 +51,7 @@ void PageFetcher::Work() {
     options.partition = cursor->partition;
     options.after = cursor->after;
     options.limit = PageLimit(options_.limit, cursor->left);
-    auto op = Op::Scan(range_, options);
-    if (op.ok()) op->context = context_;
-    auto page = core_->Execute<ScanPage>(op, stop_.get_token());
+    auto page = reader_.Page(options, stop_.get_token());
     const absl::MutexLock lock(&mu_);
     fetched_.push_back({*std::move(cursor), std::move(page)});
   }

@@ -4,11 +4,9 @@
 // Threading: confined to its owner.
 #pragma once
 
-#include <any>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -18,13 +16,11 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/answers.h"
+#include "client/api/range_reader.h"
 #include "client/client.h"
 #include "client/result.h"
 
 namespace kvd::client {
-
-// Lowers ScanOptions::limit so that a page, and thus its cursor, ends within `left` entries.
-[[nodiscard]] uint32_t PageLimit(uint32_t limit, uint64_t left);
 
 class PageFetcher {
  public:
@@ -39,7 +35,8 @@ class PageFetcher {
     Result<ScanPage> page;
   };
 
-  PageFetcher(const Client& client, KeyRange range, ScanOptions options);
+  // `reader` must outlive this object.
+  PageFetcher(const RangeReader& reader, ScanOptions options);
 
   // Cancels the calls in progress.
   ~PageFetcher();
@@ -62,10 +59,8 @@ class PageFetcher {
   }
   [[nodiscard]] bool HasPage() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !fetched_.empty(); }
 
-  const std::shared_ptr<Core> core_;
-  const KeyRange range_;
+  const RangeReader& reader_;
   const ScanOptions options_;
-  const std::any context_;  // Of the thread that began the scan.
   std::stop_source stop_;
   std::vector<Cursor> added_;
   size_t underway_ = 0;  // Pages that were requested and not yet taken.

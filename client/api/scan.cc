@@ -2,34 +2,28 @@
 
 #include <utility>
 
-#include "client/api/page_fetcher.h"
-#include "client/codec/op.h"
-#include "client/codec/own_errors.h"
-#include "client/codec/walk_position.h"
+#include "client/api/ordered_scan.h"
+#include "client/api/range_walk.h"
 #include "client/net/fork.h"
-#include "common/key_placement.h"
 
 namespace kvd::client {
 
 ScanIterator::ScanIterator(const Client& client, KeyRange range, ScanOptions options,
-                           uint64_t total) {
-  PageFetcher::Cursor first{options.partition, options.after, total};
-  fetcher_ = std::make_unique<PageFetcher>(client, std::move(range), std::move(options));
-  if (total > 0) fetcher_->Add(std::move(first));
-}
+                           uint64_t total)
+    : scan_(std::make_unique<OrderedScan>(client, std::move(range), std::move(options), total)) {}
 
 ScanIterator::ScanIterator(ScanIterator&&) noexcept = default;
 ScanIterator& ScanIterator::operator=(ScanIterator&&) noexcept = default;
 ScanIterator::~ScanIterator() {
-  LeakInForkedChild(fetcher_);
+  LeakInForkedChild(scan_);
 }
 
 Result<std::optional<ScanEntry>> ScanIterator::Next() {
   while (taken_ == page_.entries.size()) {
-    auto fetched = fetcher_->Take();
-    if (!fetched) return std::optional<ScanEntry>();
-    if (!fetched->page.ok()) return fetched->page.error();
-    page_ = *std::move(fetched->page);
+    auto page = scan_->NextPage(OrderedScan::Unit::kEntries);
+    if (!page.ok()) return page.error();
+    if (!*page) return std::optional<ScanEntry>();
+    page_ = **std::move(page);
     taken_ = 0;
   }
   return std::optional(std::move(page_.entries[taken_++]));
@@ -43,64 +37,42 @@ Result<std::optional<ScanPage>> ScanIterator::NextPage() {
     rest.count = rest.entries.size();
     return std::optional(std::move(rest));
   }
-  auto fetched = fetcher_->Take();
-  if (!fetched) return std::optional<ScanPage>();
-  if (!fetched->page.ok()) return fetched->page.error();
-  return std::optional(*std::move(fetched->page));
+  return scan_->NextPage(OrderedScan::Unit::kPages);
 }
 
-PartitionWalk::PartitionWalk(std::unique_ptr<PageFetcher> fetcher,
-                             std::unique_ptr<WalkPosition> position)
-    : fetcher_(std::move(fetcher)), position_(std::move(position)) {
-  for (const auto& [partition, after] : position_->open()) fetcher_->Add({partition, after});
-}
+PartitionWalk::PartitionWalk(std::unique_ptr<RangeWalk> walk) : walk_(std::move(walk)) {}
 
 PartitionWalk::PartitionWalk(PartitionWalk&&) noexcept = default;
 PartitionWalk& PartitionWalk::operator=(PartitionWalk&&) noexcept = default;
 PartitionWalk::~PartitionWalk() {
-  LeakInForkedChild(fetcher_);
+  LeakInForkedChild(walk_);
 }
 
 Result<PartitionWalk> PartitionWalk::Open(const Client& client, KeyRange range,
                                           ScanOptions options) {
-  if (const auto op = Op::Scan(range, options); !op.ok()) return op.error();
-  const auto ring = client.GetRing({.timeout = options.timeout});
-  if (!ring.ok()) return ring.error();
-  const KeyPlacement placement = ring->key_placement();
-  const auto only =
-      options.partition ? options.partition : placement.PartitionOfPrefix(range.prefix);
-  const WalkPosition beginning(range, only.value_or(PartitionId{0}),
-                               only ? 1 : placement.partitions);
-  auto position = options.after.empty() ? beginning : beginning.Parse(options.after);
-  if (!position) {
-    return BadRequest(
-        "the position to resume from is damaged, or of another scan; give the range that it was "
-        "made for, or begin without it");
-  }
-  return PartitionWalk(std::make_unique<PageFetcher>(client, std::move(range), std::move(options)),
-                       std::make_unique<WalkPosition>(*std::move(position)));
+  auto walk = RangeWalk::Open(client, std::move(range), std::move(options));
+  if (!walk.ok()) return walk.error();
+  return PartitionWalk(*std::move(walk));
 }
 
 Result<std::optional<ScanPage>> PartitionWalk::NextPage() {
-  auto fetched = fetcher_->Take();
-  if (!fetched) return std::optional<ScanPage>();
-  if (!fetched->page.ok()) return fetched->page.error();
-  if (const auto begun = position_->OnPage(*fetched->cursor.partition, fetched->page->next)) {
-    fetcher_->Add({begun, ""});
-  }
-  return std::optional(*std::move(fetched->page));
+  return walk_->NextPage();
 }
 
 std::string PartitionWalk::position() const {
-  return position_->ToString();
+  return walk_->position().ToString();
+}
+
+std::string PartitionWalk::snapshot() const {
+  return walk_->snapshot();
 }
 
 uint32_t PartitionWalk::partitions() const {
-  return position_->partitions();
+  return walk_->position().partitions();
 }
 
 uint32_t PartitionWalk::partitions_done() const {
-  return position_->done();
+  return walk_->position().done();
 }
 
 }  // namespace kvd::client

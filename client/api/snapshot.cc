@@ -1,47 +1,19 @@
 #include "client/snapshot.h"
 
-#include <chrono>
 #include <utility>
 
+#include "client/api/owned_snapshot.h"
+#include "client/api/range_walk.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
 
 namespace kvd::client {
-namespace {
-
-void ReleaseSnapshot(Core& core, const std::string& token) {
-  v1::SnapshotRequest request;
-  request.set_release(token);
-  (void)core.Call(&v1::KV::Stub::Snapshot, request, {.timeout = std::chrono::milliseconds(500)});
-}
-
-}  // namespace
-
-// A member of its own, so that an assignment also releases the snapshot that it replaces.
-struct Snapshot::Ownership {
-  ~Ownership() {
-    if (core != nullptr) ReleaseSnapshot(*core, token);
-  }
-
-  std::shared_ptr<Core> core;
-  std::string token;
-};
 
 Result<Snapshot> Client::Snapshot(const std::vector<KeyRange>& ranges, CallOptions options) const {
-  v1::SnapshotRequest request;
-  if (auto bad = BadRangeCount("snapshot", ranges.size())) return *std::move(bad);
-  for (const KeyRange& range : ranges) {
-    if (auto bad = EncodeRange(range, *request.add_ranges())) return *std::move(bad);
-  }
-  const auto reply = core_->Call(&v1::KV::Stub::Snapshot, request,
-                                 {.persistent = true, .timeout = options.timeout, .scans = true});
-  if (!reply.ok()) return reply.error();
-  const std::string& token = reply->response.token();
-  if (token.empty()) return Nonsense("a snapshot", reply->answered.endpoint);
-  client::Snapshot snapshot(core_, token, ranges.size() == 1 ? ranges.front() : KeyRange());
-  snapshot.ownership_ = std::make_unique<client::Snapshot::Ownership>();
-  snapshot.ownership_->core = core_;
-  snapshot.ownership_->token = token;
+  auto owned = OwnedSnapshot::Take(core_, ranges, OwnedSnapshot::Lifetime::kLasting, options);
+  if (!owned.ok()) return owned.error();
+  client::Snapshot snapshot(core_, (*owned)->token(),
+                            ranges.size() == 1 ? ranges.front() : KeyRange());
+  snapshot.owned_ = *std::move(owned);
   return snapshot;
 }
 
@@ -65,7 +37,7 @@ Result<ScanPage> Snapshot::List(const KeyRange& range, uint64_t count, ScanOptio
 }
 
 Result<uint64_t> Snapshot::Count(const KeyRange& range, CallOptions options) const {
-  return client_.CountWith(OrOwn(range), WithToken({.timeout = options.timeout}));
+  return CountKeysOf(client_, OrOwn(range), WithToken({.timeout = options.timeout}));
 }
 
 ScanIterator Snapshot::Iterate(const KeyRange& range, ScanOptions options, uint64_t total) const {
@@ -73,7 +45,7 @@ ScanIterator Snapshot::Iterate(const KeyRange& range, ScanOptions options, uint6
 }
 
 void Snapshot::Detach() {
-  if (ownership_ != nullptr) ownership_->core = nullptr;
+  if (owned_ != nullptr) owned_->Detach();
 }
 
 void Snapshot::Release() {

@@ -124,7 +124,7 @@ Result<std::vector<ScanEntry>> TransactionRun::Scan(const KeyRange& range,
   if (entries.ok() && entries->size() > most) {
     return BadRequest(fmt::format(
         "the range to delete has more than {} keys, which is the limit of a transaction; nothing "
-        "was deleted; delete it in parts, or with Client::DeletePrefix()",
+        "was deleted; delete it in parts, or with the defaults of Client::DeletePrefix()",
         most));
   }
   scanned_.Add(range, options, *pages);
@@ -136,7 +136,8 @@ Result<StampedPages> TransactionRun::FetchPages(const KeyRange& range,
   const uint64_t needed = StoredKeysNeeded(range, options.limit, written_);
   ScanOptions next{.want = options.keys_only ? Want::kKeys : Want::kValues,
                    .max_bytes = kMaxPageBytes,
-                   .reverse = options.reverse};
+                   .reverse = options.reverse,
+                   .atomic = false};
   StampedPages pages;
   while (!pages.is_complete && pages.entries.size() < needed) {
     next.timeout = limit_.left();

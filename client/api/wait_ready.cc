@@ -24,8 +24,9 @@ bool HasOwnerAndMajority(const Ring& ring, const RingPartition& partition) {
 
 // A linearizable scan needs every partition. The prefix only keeps it from reading any data.
 std::optional<Error> ProbeByScan(const Client& client, Duration timeout) {
-  const auto page = client.Scan({.prefix = "kvd-readiness-probe"},
-                                {.timeout = timeout, .want = Want::kKeys, .limit = 1});
+  const auto page =
+      client.Scan({.prefix = "kvd-readiness-probe"},
+                  {.timeout = timeout, .want = Want::kKeys, .limit = 1, .atomic = false});
   return page.ok() ? std::nullopt : std::optional(page.error());
 }
 

@@ -42,6 +42,22 @@ bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   return true;
 }
 
+// Only a piece lacks values. It has at least one, or else the read might never end.
+bool HasAllDueValues(const v1::ReadRequest& request, const v1::ReadResponse& read) {
+  if (read.snapshot().empty()) return read.values_size() == request.keys_size();
+  return request.accepts_pieces() && read.values_size() > 0 &&
+         read.values_size() < request.keys_size();
+}
+
+Error NoAtomicPages(const std::string& endpoint) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kNodeTooOld,
+          .message = endpoint +
+                     " cannot read an atomic page below feature level 11; finish the upgrade, or "
+                     "use Client::Scan(), which takes a snapshot",
+          .endpoint = endpoint};
+}
+
 void DecodeGet(v1::GetResponse& get, const Response& response, GetAnswer& answer) {
   answer.stale_by = StaleBy(get);
   answer.served = ServedOf({&get.served()}, response);
@@ -80,8 +96,11 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
                  .message = response.endpoint + " answered another operation than it was asked",
                  .endpoint = response.endpoint};
   }
-  if (op.request->read().keys_size() != response.message.read().values_size()) {
+  if (!HasAllDueValues(op.request->read(), response.message.read())) {
     return Nonsense("an atomic read", response.endpoint);
+  }
+  if (op.requires_atomic_page && !response.message.scan().atomic()) {
+    return NoAtomicPages(response.endpoint);
   }
   if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
   return Nonsense("a page", response.endpoint);
@@ -141,6 +160,11 @@ void DecodeInto(const Response& response, ReservedRead& read) {
   read.contended = response.message.read().contended();
 }
 
+void DecodeInto(const Response& response, ReadPiece& piece) {
+  DecodeInto(response, piece.values);
+  piece.snapshot = response.message.read().snapshot();
+}
+
 void DecodeInto(const Response& response, TransactAnswer& answer) {
   const v1::TransactResponse& message = response.message.transact();
   if (!message.written()) answer.actual_version = message.actual_version();
@@ -161,6 +185,7 @@ void DecodeInto(const Response& response, ExistsAnswer& answer) {
 void DecodeInto(const Response& response, ScanPage& page) {
   v1::ScanResponse& scan = *response.message.mutable_scan();
   page.count = scan.count();
+  page.atomic = scan.atomic() || scan.of_snapshot();
   page.next = std::move(*scan.mutable_next());
   page.entries.reserve(static_cast<size_t>(scan.entries_size()));
   for (v1::ScanResponse::Entry& entry : *scan.mutable_entries()) {

@@ -40,11 +40,18 @@ struct ReservedRead {
   bool contended = false;
 };
 
+// The values of the first keys of an atomic read. Further pieces follow unless `snapshot` is empty.
+struct ReadPiece {
+  std::vector<GetAnswer> values;
+  std::string snapshot;
+};
+
 struct StampedPage : ScanPage {
   std::string stamp{};
 };
 
-// Returns kFault if the response does not match `op` or contradicts itself.
+// Returns kFault if the response does not match `op` or contradicts itself, and NODE_TOO_OLD if it
+// lacks the confirmation that Op::requires_atomic_page asks for.
 [[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
 
 [[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);
@@ -68,6 +75,7 @@ void DecodeInto(const Response& response, GetAnswer& answer);
 void DecodeInto(const Response& response, ExistsAnswer& answer);
 void DecodeInto(const Response& response, std::vector<GetAnswer>& answers);
 void DecodeInto(const Response& response, ReservedRead& read);
+void DecodeInto(const Response& response, ReadPiece& piece);
 void DecodeInto(const Response& response, TransactAnswer& answer);
 void DecodeInto(const Response& response, ScanPage& page);
 void DecodeInto(const Response& response, StampedPage& page);

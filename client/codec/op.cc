@@ -70,6 +70,7 @@ std::optional<Error> BadRange(const KeyRange& range) {
 
 std::optional<Error> BadScan(const KeyRange& range, const ScanOptions& options) {
   if (auto bad = BadRange(range)) return bad;
+  if (options.atomic == true && options.consistency == Consistency::kStale) return StaleAndAtomic();
   if (options.limit > kMaxPageEntries) {
     return BadRequest(fmt::format("a page of {} entries is asked for, the limit is {}",
                                   options.limit, kMaxPageEntries));
@@ -348,23 +349,36 @@ Result<Op> Op::Transact(const std::vector<BatchItem>& items, const RepeatOptions
 }
 
 Result<Op> Op::Read(const std::vector<std::string>& keys, bool omit_values,
-                    const CallOptions& options) {
+                    const CallOptions& options, size_t most_keys) {
   Op op{.options = {options.timeout}};
   op.request->mutable_read()->set_omit_values(omit_values);
   op.request->mutable_read()->set_accepts_parts(true);
   absl::flat_hash_map<std::string_view, size_t> distinct;
+  uint64_t key_bytes = 0;
   for (const std::string& key : keys) {
     if (auto bad = BadKey(key)) return *std::move(bad);
     const auto [known, is_new] = distinct.try_emplace(key, distinct.size());
-    if (is_new) op.request->mutable_read()->add_keys(key);
     op.positions.push_back(known->second);
+    if (!is_new) continue;
+    op.request->mutable_read()->add_keys(key);
+    key_bytes += key.size();
   }
-  if (distinct.size() > kMaxBatchItems) {
-    return BadRequest(fmt::format("an atomic read has 1 to {} keys, this one has {}",
-                                  kMaxBatchItems, distinct.size()));
+  if (distinct.size() > most_keys) {
+    return BadRequest(fmt::format("an atomic read has 1 to {} keys, this one has {}", most_keys,
+                                  distinct.size()));
+  }
+  if (key_bytes > kMaxBatchBytes) {
+    return BadRequest(fmt::format("the keys of an atomic read are {}, the limit is {}",
+                                  FormatBytesBeside(key_bytes, kMaxBatchBytes),
+                                  FormatBytes(kMaxBatchBytes)));
   }
   if (distinct.size() == keys.size()) op.positions.clear();
   return op;
+}
+
+bool AsksForOneState(const ScanOptions& options) {
+  const bool by_default = options.consistency != Consistency::kStale && !options.partition;
+  return options.snapshot.empty() && options.atomic.value_or(by_default);
 }
 
 Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
@@ -377,6 +391,8 @@ Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
   scan.set_after(options.after);
   scan.set_reverse(options.reverse);
   scan.set_snapshot(options.snapshot);
+  scan.set_atomic(AsksForOneState(options));
+  op.requires_atomic_page = scan.atomic() && options.atomic == true;
   scan.set_accepts_parts(true);
   scan.set_limit(options.limit);
   scan.set_max_bytes(options.max_bytes);

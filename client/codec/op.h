@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/client.h"
@@ -22,6 +23,9 @@ namespace kvd::client {
 // Each returns an error if no node would accept that. `whole`: "snapshot" or "transaction".
 [[nodiscard]] std::optional<Error> BadRangeCount(std::string_view whole, size_t count);
 [[nodiscard]] std::optional<Error> EncodeRange(const KeyRange& range, v1::KeyRange& out);
+
+// Whether a scan with these options tries to show one state without a snapshot of its caller.
+[[nodiscard]] bool AsksForOneState(const ScanOptions& options);
 
 struct Op {
   using Request = v1::PipelineRequest::Operation;
@@ -38,7 +42,7 @@ struct Op {
                              const std::vector<std::string>& stamps = {});
   // Asks for a repeated key once. REQUIRES: `keys` is not empty.
   static Result<Op> Read(const std::vector<std::string>& keys, bool omit_values,
-                         const CallOptions& options);
+                         const CallOptions& options, size_t most_keys = kMaxBatchItems);
   static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
 
   // Builds a write of one key as a KeyWrite. In `write`, set only the action, such as delete.
@@ -49,6 +53,13 @@ struct Op {
     const auto& items = request->transact().items();
     const bool only_checks_ranges = !items.empty() && items[0].has_range();
     return !request->has_get() && !request->has_read() && !scans() && !only_checks_ranges;
+  }
+
+  // Whether the nodes need about as long for it as for a page of a scan.
+  [[nodiscard]] bool reads_much() const {
+    const v1::ReadRequest& read = request->read();
+    return scans() || std::cmp_greater(read.keys_size(), kMaxBatchItems) ||
+           !read.snapshot().empty();
   }
 
   [[nodiscard]] bool is_stale() const {
@@ -79,6 +90,9 @@ struct Op {
 
   // The library itself checks Entry::has_parts in the answer, whatever Options::accepts_parts says.
   bool accepts_parts = false;
+
+  // A page is refused unless the node confirms that it is atomic.
+  bool requires_atomic_page = false;
 };
 
 [[nodiscard]] inline Result<Op> AcceptingParts(Result<Op> op) {

@@ -15,6 +15,10 @@ namespace kvd::client {
   return {.kind = ErrorKind::kBadRequest, .message = std::move(message)};
 }
 
+[[nodiscard]] inline Error StaleAndAtomic() {
+  return BadRequest("a stale read cannot be atomic; leave out one of the two options");
+}
+
 // The error for an inconsistent response. `what` names its content, such as "a ring" or "a job".
 [[nodiscard]] inline Error Nonsense(std::string_view what, const std::string& endpoint) {
   return {.kind = ErrorKind::kFault,

@@ -31,6 +31,12 @@ class WalkPosition {
   // partition. In that case, returns the partition to start next, if one is left.
   std::optional<PartitionId> OnPage(PartitionId partition, const std::string& next);
 
+  // Records that the whole range was read.
+  void Finish() {
+    begun_ = partitions_;
+    open_.clear();
+  }
+
   // The partitions in progress, each with the token for its next page.
   [[nodiscard]] const std::map<PartitionId, std::string>& open() const { return open_; }
 

@@ -101,7 +101,7 @@ bool Core::MayShare(const Op& op) const {
   const Duration timeout = op.options.timeout.value_or(settings_.timeout);
   if (timeout != Duration::zero() && timeout < PipelineCore::kTick) return false;
   if (op.scans() && std::chrono::steady_clock::now() < pages_alone_until_.load()) return false;
-  return !op.is_stale() && !request.read().reserve() &&
+  return !op.is_stale() && !request.read().reserve() && request.read().snapshot().empty() &&
          !SendWindow::IsLarge(request.ByteSizeLong());
 }
 
@@ -131,7 +131,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                    .key = op.key(),
                    .request_id = op.options.request_id,
                    .write_bytes = op.WriteBytes(),
-                   .scans = op.scans(),
+                   .scans = op.reads_much(),
                    .reserves = op.request->read().reserve(),
                    .is_stale = op.is_stale(),
                    .trace = trace.get(),

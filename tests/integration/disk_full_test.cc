@@ -96,6 +96,26 @@ TEST_F(DiskFullTest, PutsAreRefusedReadsAndDeletesGoOnAndItHeals) {
   EXPECT_EQ(cluster_.Stop(1), 0);
 }
 
+TEST_F(DiskFullTest, PrefixesAreCountedExportedAndDeleted) {
+  std::string lines;
+  for (const auto& [prefix, keys] :
+       {std::pair("a/", 10), std::pair("b/", 10), std::pair("c/", 1500), std::pair("d/", 10'500)}) {
+    for (int i = 0; i < keys; ++i) {
+      lines += "{\"key\":\"" + (prefix + std::to_string(i)) + "\",\"value\":\"v\"}\n";
+    }
+  }
+  ASSERT_EQ(cluster_.Kvctl({"import", "-"}, lines).code, 0);
+  disk_->FillBut(30 * kMiB);
+  ASSERT_TRUE(Eventually([&] { return Refused("new") == Reason::kDiskFull; }));
+
+  EXPECT_EQ(cluster_.Kvctl({"count", "d/"}).out, "10500\n");
+  EXPECT_THAT(cluster_.Kvctl({"export", "--prefix", "d/"}).err, HasSubstr("exported 10500 keys"));
+  EXPECT_EQ(*cluster_.ClientOf(1).DeletePrefix("a/"), 10U);
+  EXPECT_EQ(cluster_.Kvctl({"del", "--prefix", "b/", "--yes"}).out, "deleted 10 keys\n");
+  EXPECT_EQ(*cluster_.ClientOf(1).DeletePrefix("c/"), 1500U);
+  EXPECT_EQ(cluster_.Kvctl({"del", "--prefix", "d/", "--yes"}).out, "deleted 10500 keys\n");
+}
+
 // The node itself fills the disk: it must still be able to merge what is deleted, and to start.
 TEST_F(DiskFullTest, FilledByPutsItIsEmptiedByDeletes) {
   const auto client = cluster_.ClientOf(1);

@@ -119,12 +119,11 @@ void CheckTenants(const Client& client) {
   Expect(add("second") != other.get(), "the last seat is taken once");
   Expect(*AddUser(client, "acme2", 1, "10", "10"), "another tenant has its own seats and index");
 
-  std::string token;
-  const auto first = UsersOf(client, "acme", token, "");
+  const auto first = UsersOf(client, "acme", "");
+  const auto last = UsersOf(client, "acme", first->next);
+  Expect(first->entries.size() == 20 && last->entries.size() == 1, "the pages have all users");
   Expect(DeleteTenant(client, "acme").ok(), "a tenant is deleted");
   Expect(*client.Count({.prefix = "acme"}) == 2, "only the keys of the other tenant are left");
-  const auto last = UsersOf(client, "acme", token, first->next);
-  Expect(first->entries.size() == 20 && last->entries.size() == 1, "all pages have one moment");
 }
 
 void CheckCompareAndSet(const Client& client) {

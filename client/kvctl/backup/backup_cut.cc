@@ -12,11 +12,8 @@ namespace kvd::kvctl {
 BackupCut::BackupCut(const client::Client& cluster, client::StampedCut cut, Duration renew_every)
     : cluster_(cluster), cut_(std::move(cut)), renewer_(StartRenewing(renew_every)) {}
 
-BackupCut::BackupCut(const client::Client& cluster, client::Snapshot snapshot, std::string prefix)
-    : cluster_(cluster),
-      snapshot_(std::move(snapshot)),
-      prefix_(std::move(prefix)),
-      renewer_(StartRenewing(kRenewEvery)) {}
+BackupCut::BackupCut(const client::Client& cluster, client::Snapshot snapshot)
+    : cluster_(cluster), snapshot_(std::move(snapshot)) {}
 
 std::jthread BackupCut::StartRenewing(Duration every) const {
   return std::jthread([this, every](const std::stop_token& stop) {
@@ -30,7 +27,7 @@ std::jthread BackupCut::StartRenewing(Duration every) const {
 // page has no values, and usually no keys. If the cut is lost, the backup's own reads find out.
 void BackupCut::Renew(const std::stop_token& stop) const {
   client::PartitionReader reader(cluster_, PartitionId{0},
-                                 {.prefix = prefix_ + "\xff\xfe",
+                                 {.prefix = "\xff\xfe",
                                   .known = std::numeric_limits<Index>::max(),
                                   .timeout = std::chrono::seconds(10),
                                   .stop = stop,

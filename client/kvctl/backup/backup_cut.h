@@ -2,7 +2,7 @@
 // stays alive while this object does. The nodes drop a state that nobody has read for a minute, and
 // a backup may wait longer than that for its disk or its pipe.
 //
-// Threading: immutable. A thread of its own renews the cut.
+// Threading: immutable. A thread of its own renews a cut. A snapshot renews itself.
 #pragma once
 
 #include <chrono>
@@ -25,7 +25,7 @@ class BackupCut {
   // `cluster` must outlive this.
   BackupCut(const client::Client& cluster, client::StampedCut cut,
             Duration renew_every = kRenewEvery);
-  BackupCut(const client::Client& cluster, client::Snapshot snapshot, std::string prefix);
+  BackupCut(const client::Client& cluster, client::Snapshot snapshot);
 
   [[nodiscard]] const std::string& token(uint32_t partition) const {
     return snapshot_ ? snapshot_->token() : cut_.tokens[partition];
@@ -41,7 +41,6 @@ class BackupCut {
   const client::Client& cluster_;
   const client::StampedCut cut_;
   const std::optional<client::Snapshot> snapshot_;  // If it is set, `cut_` is empty.
-  const std::string prefix_;                        // Of the snapshot.
   std::jthread renewer_;                            // Last, because it uses the other members.
 };
 

@@ -45,7 +45,7 @@ client::Result<BackupRun::SharedCut> BackupRun::TakeCut(Duration timeout) const 
   }
   auto snapshot = cluster.Snapshot({{.prefix = prefix}}, {timeout});
   if (!snapshot.ok()) return snapshot.error();
-  return std::make_shared<const BackupCut>(cluster, *std::move(snapshot), prefix);
+  return std::make_shared<const BackupCut>(cluster, *std::move(snapshot));
 }
 
 uint32_t BackupRun::OnCutLost(const SharedCut& cut, std::string_view note) {

@@ -34,7 +34,7 @@ Result<RestoreDifference> RestoreComparer::Compare(BulkWriter* deleter) {
     return ComparePage(page, deleter);
   };
   for (const std::string& prefix : prefixes_) {
-    const RangeQuery query{.range = {.prefix = prefix}};
+    const RangeQuery query{.range = {.prefix = prefix}, .options = {.atomic = false}};
     KVD_RETURN_IF_ERROR(WalkRange(session_, query, "comparing", visit));
   }
   if (deleter != nullptr) {

@@ -113,7 +113,7 @@ bool RestoreImpact::IsOtherCluster() const {
 bool RestoreImpact::MayHaveKeys(const std::string& prefix) {
   const auto page = session_.cluster().Scan(
       {.prefix = prefix},
-      {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1});
+      {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1, .atomic = false});
   return !page.ok() || !page->entries.empty() || !page->next.empty();
 }
 

@@ -26,7 +26,8 @@ constexpr Index kMaxLogGrowth = Index{1} << 39U;
 
 Result<bool> HasOnlyRestoredKeys(Session& session, const ClusterClock& clock,
                                  RestoreSource& source) {
-  const auto present = session.cluster().Count({}, {.timeout = BulkTimeout(session)});
+  const auto present =
+      session.cluster().Count({}, {.timeout = BulkTimeout(session), .atomic = false});
   if (!present.ok() || (!source.is_pipe() && *present > source.manifest().keys())) return false;
   RestoreComparer comparer(session, clock, /*scope=*/{});
   uint64_t keys = 0;

@@ -19,17 +19,6 @@ constexpr Duration kBulkTimeout = std::chrono::seconds(30);
 constexpr Duration kPageTimeout = std::chrono::seconds(5);
 constexpr Duration kBulkInterval = std::chrono::milliseconds(100);
 
-// Fetches the next page. `walk` uses a short timeout per page, so this retries transient errors.
-client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
-                                                          client::PartitionWalk& walk) {
-  const Stopwatch waited;
-  while (true) {
-    auto page = walk.NextPage();
-    if (page.ok() || !IsWorthRetrying(session, page.error(), waited.Elapsed())) return page;
-    std::this_thread::sleep_for(kBulkInterval);
-  }
-}
-
 }  // namespace
 
 std::optional<Duration> BulkTimeout(const Session& session) {
@@ -95,17 +84,31 @@ void NoteIfPattern(Session& session, const client::KeyRange& range) {
   if (range.prefix.ends_with('*')) session.Note("a prefix is no pattern; try it without the *");
 }
 
+Duration PageTimeout(const Session& session) {
+  return std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
+}
+
+client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
+                                                          const PageSource& next_page) {
+  const Stopwatch waited;
+  while (true) {
+    auto page = next_page();
+    if (page.ok() || !IsWorthRetrying(session, page.error(), waited.Elapsed())) return page;
+    std::this_thread::sleep_for(kBulkInterval);
+  }
+}
+
 Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
                    const PageVisitor& visit) {
   if (const auto id = DiscoverNodes(session).cluster_id) session.Pin(*id);
-  query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
+  query.options.timeout = PageTimeout(session);
   KVD_RETURN_IF_ERROR(session.PinHere(query.options.timeout));
   auto walk = client::PartitionWalk::Open(session.cluster(), query.range, query.options);
   if (!walk.ok()) return walk.error();
   BulkProgress progress(session, title);
   uint64_t keys = 0;
   while (true) {
-    const auto page = AwaitPage(session, *walk);
+    const auto page = AwaitPage(session, [&] { return walk->NextPage(); });
     if (!page.ok()) return BulkFailure(session, page.error());
     if (!*page) return Ok();
     if (session.IsOutOfTime()) return NotDoneInTime();
@@ -123,8 +126,13 @@ Result<uint64_t> CountRange(Session& session, RangeQuery query) {
     return Ok();
   };
   const std::string_view title = session.settings().animated ? "counting" : "";
-  KVD_RETURN_IF_ERROR(WalkRange(session, std::move(query), title, add));
-  return count;
+  // A count has printed nothing yet, so it can start again if it loses its snapshot.
+  constexpr int kMostCounts = 3;
+  for (int counts = 1;; ++counts, count = 0) {
+    const Result<> walked = WalkRange(session, query, title, add);
+    if (walked.ok()) return count;
+    if (walked.exit_code() != ExitCode::kNotFound || counts == kMostCounts) return walked.status();
+  }
 }
 
 void AnnounceToAuditLog(Session& session, const client::RestoreNotice& notice) {

@@ -72,6 +72,14 @@ class BulkProgress {
 // Prints a hint if the prefix ends in *, like a glob. Call this when a scan has found no key.
 void NoteIfPattern(Session& session, const client::KeyRange& range);
 
+// The timeout of one request of a long scan. It is short, so that another node is tried soon.
+[[nodiscard]] Duration PageTimeout(const Session& session);
+
+// Calls `next_page` until it succeeds, or until its error is no longer worth retrying.
+using PageSource = std::function<client::Result<std::optional<client::ScanPage>>()>;
+client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
+                                                          const PageSource& next_page);
+
 // Handles one page of WalkRange(); a failure ends the scan. `walk` is already past the page.
 using PageVisitor =
     std::function<Result<>(const client::ScanPage& page, const client::PartitionWalk& walk)>;

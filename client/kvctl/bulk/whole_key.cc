@@ -53,7 +53,9 @@ Result<> WholeKeyReader::Pause(std::string_view key, client::Error error, Durati
 }
 
 client::PartsReader WholeKeyReader::NewReader(const Request& request) const {
-  return {session_.cluster(), request.first, {.since = request.second, .timeout = CallTimeout()}};
+  return {session_.cluster(),
+          request.first,
+          {.since = request.second, .cut = snapshot_, .timeout = CallTimeout()}};
 }
 
 WholeKeyReader::Begun WholeKeyReader::Begin(client::PartsReader reader) {
@@ -90,7 +92,9 @@ Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version sin
       continue;
     }
     client::Error error = page.error();
-    if (client::IsSnapshotLost(error)) {
+    if (client::IsSnapshotLost(error) && !snapshot_.empty()) {
+      error.message += "; start again, or accept several states with --no-atomic";
+    } else if (client::IsSnapshotLost(error)) {
       reader = NewReader(request);
       if (++restarts <= kMostRestartsOfKey) continue;
     }

@@ -41,6 +41,10 @@ class WholeKeyReader {
 
   using Request = std::pair<std::string, Version>;  // The arguments of a Read().
 
+  // Lets later reads of parts show the state of this snapshot, and fail if it is lost. With an
+  // empty token, each key is read as it is when its turn comes.
+  void UseSnapshot(std::string token) { snapshot_ = std::move(token); }
+
   // Fetches the first pages of up to kKeysAtOnce reads side by side, on a thread each. Drops those
   // of the last call.
   void Prefetch(const std::vector<Request>& requests);
@@ -73,6 +77,7 @@ class WholeKeyReader {
   Session& session_;
   const OnError on_error_;
   const std::function<Result<>()> tick_;
+  std::string snapshot_;
   std::map<Request, Begun> prefetched_;
   size_t answered_ = 0;  // Roots since the last error.
   size_t largest_value_bytes_ = 1;

@@ -213,10 +213,17 @@ Result<std::vector<std::string>> KeysOf(const CommandLine& line) {
 Result<client::ReadOptions> ReadOptionsOf(const CommandLine& line,
                                           std::optional<Duration> timeout) {
   client::ReadOptions options{.timeout = timeout};
+  if (line.Has("atomic") && line.Has("no-atomic")) {
+    return UsageFailure("--atomic does not go with --no-atomic; give one of them");
+  }
+  if (line.Has("atomic") || line.Has("no-atomic")) options.atomic = line.Has("atomic");
   const std::string* how = line.Value("consistency");
   if (how == nullptr || *how == "linearizable") return options;
   if (*how != "stale") {
     return BadOption("consistency", config::Refused(*how, "is not one of linearizable, stale"));
+  }
+  if (options.atomic == true) {
+    return UsageFailure("--atomic does not go with --consistency stale; give one of them");
   }
   options.consistency = client::Consistency::kStale;
   return options;
@@ -241,6 +248,7 @@ Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
   KVD_ASSIGN_OR_RETURN(const client::ReadOptions read, ReadOptionsOf(line, std::nullopt));
   RangeQuery query;
   query.options.consistency = read.consistency;
+  query.options.atomic = read.atomic;
   query.options.want = want;
   query.options.reverse = line.Has("reverse");
   KVD_RETURN_IF_ERROR(TakeRange(line, prefix, query.range));

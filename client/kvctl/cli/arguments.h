@@ -59,6 +59,10 @@ inline constexpr OptionSpec kConsistency{.name = "consistency",
                                          .value = "HOW",
                                          .text = "linearizable, or stale: any replica answers",
                                          .choices = "linearizable|stale"};
+inline constexpr OptionSpec kAtomicRead{.name = "atomic",
+                                        .text = "fail rather than show keys of several moments"};
+inline constexpr OptionSpec kNoAtomicRead{.name = "no-atomic",
+                                          .text = "accept keys of several moments"};
 
 template <typename T>
 Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
@@ -105,8 +109,8 @@ struct RangeQuery {
   client::ScanOptions options{};
 };
 
-// Parses --prefix, --from, --to, --after, --reverse and --consistency. `prefix`: the argument
-// PREFIX, or null.
+// Parses --prefix, --from, --to, --after, --reverse, --consistency, --atomic and --no-atomic.
+// `prefix`: the argument PREFIX, or null.
 Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
                                 const std::string* prefix = nullptr);
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,7 +30,12 @@ class AtomicDeletion {
   // Saves the keys, deletes all or none, and returns their number.
   Result<uint64_t> Run(UndoRecorder& recorder);
 
+  // Like Run(), but returns nullopt if the keys must be deleted in batches instead, as
+  // client/api/prefix_deletion.h decides. Nothing has been deleted then.
+  Result<std::optional<uint64_t>> Try(UndoRecorder& recorder);
+
  private:
+  Result<std::optional<uint64_t>> Delete(UndoRecorder& recorder, bool may_give_up);
   Result<std::set<std::string>> KeysOf(const std::vector<client::ScanEntry>& entries) const;
   Result<> Prepare(client::Transaction& transaction, UndoRecorder& recorder);
 

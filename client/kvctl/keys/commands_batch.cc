@@ -360,8 +360,8 @@ CommandSpec TxnCommand() {
       .more =
           "The items are those of kvctl batch: put, del, incr, ttl, check, with conditions.\n"
           "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
-          "condition did not hold: then nothing is written. kvctl get --atomic reads\n"
-          "several keys at one moment, and with --with-meta shows their versions.\n"
+          "condition did not hold: then nothing is written. kvctl get reads several keys\n"
+          "at one moment, and with --with-meta shows their versions.\n"
           "\n"
           "Up to 16 further items may check a prefix, as it is before the writes:\n"
           "  check --prefix PREFIX --if-empty",

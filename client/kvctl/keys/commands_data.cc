@@ -128,7 +128,8 @@ Result<> Del(Session& session, const CommandLine& line) {
     }
   }
   if (line.Has("prefix")) return DeletePrefix(session, line);
-  for (const std::string_view option : {"atomic", "confirm", "dry-run", "undo", "undo-dir"}) {
+  for (const std::string_view option :
+       {"atomic", "no-atomic", "confirm", "dry-run", "undo", "undo-dir"}) {
     if (line.Has(option)) return UsageFailure(fmt::format("del: --{} goes with --prefix", option));
   }
   KVD_RETURN_IF_ERROR(session.Connect());
@@ -232,11 +233,13 @@ std::vector<CommandSpec> KeyCommands() {
        .more = "rc 3 if a key does not exist; the others are deleted. A condition or a request\n"
                "id goes with one KEY; rc 4 if the condition did not hold.\n"
                "\n"
-               "--prefix asks first, or needs --yes. It deletes each key at the version that it\n"
-               "saw, so a key that is written in between stays. It has no time limit unless\n"
-               "--timeout is given: rc 12 if it is over. Run it again to continue.\n"
-               "With --atomic it deletes the whole prefix in one transaction, or nothing: rc 9\n"
-               "if it has more than 1000 keys, or keeps changing.",
+               "--prefix asks first, or needs --yes. It deletes up to 1000 keys in one\n"
+               "transaction. If there are more, or they keep changing, it deletes in batches\n"
+               "until it finds the prefix empty, and warns if keys remain after three passes.\n"
+               "It has no time limit unless --timeout is given: rc 12 if it is over. Run it\n"
+               "again to continue.\n"
+               "With --atomic it deletes in one transaction, or nothing: rc 9. With --no-atomic\n"
+               "it makes one pass, and a key that is written after it was listed stays.",
        .examples = {"kvctl del greeting", "kvctl del a b c --missing-ok",
                     "kvctl del lock --if-version 17", "kvctl del lock --if-value me",
                     "kvctl del --prefix cache/"},
@@ -249,7 +252,8 @@ std::vector<CommandSpec> KeyCommands() {
                    kIfValue,
                    kIfExists,
                    kKeyPrefix,
-                   {"atomic", 0, "", "", "delete all keys of PREFIX at one moment"},
+                   {"atomic", 0, "", "", "fail rather than delete PREFIX in batches"},
+                   {"no-atomic", 0, "", "", "delete PREFIX in one pass of batches"},
                    {"confirm", 0, "CLUSTER", "", "its name, if PREFIX is empty: all keys go"},
                    {"dry-run", 0, "", "", "count the keys of PREFIX, and delete none"},
                    {"undo", 0, "", "", "save the keys of PREFIX for kvctl undo"},

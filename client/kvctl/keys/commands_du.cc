@@ -38,7 +38,8 @@ Result<> TallyEntries(Session& session, std::span<const client::ScanEntry> entri
     if (entry.has_parts) large.push_back(entry.key);
   }
   std::vector<client::Result<client::GetAnswer>> roots;
-  if (!large.empty()) roots = session.cluster().GetMany(large, {BulkTimeout(session), consistency});
+  if (!large.empty())
+    roots = session.cluster().GetMany(large, {BulkTimeout(session), consistency, /*atomic=*/false});
   size_t taken = 0;
   for (const client::ScanEntry& entry : entries) {
     uint64_t bytes = entry.value_bytes;
@@ -59,6 +60,7 @@ Result<> TallyRange(Session& session, RangeQuery query, uint64_t keys_per_second
   constexpr size_t kRootsAtOnce = 256;
   query.options.limit =
       static_cast<uint32_t>(std::min<uint64_t>(keys_per_second, client::kMaxPageEntries));
+  query.options.atomic = false;
   BulkProgress progress(session, session.settings().animated ? "measuring" : "");
   while (!session.IsOutOfTime()) {
     const Stopwatch on_page;

@@ -77,15 +77,23 @@ Result<> ShowLargeCollection(Session& session, const CommandLine& line, const En
                                         ShowKey(entry.key), description)};
 }
 
+// Whether get reads its keys together, so that they are of one moment.
+bool ReadsTogether(const CommandLine& line) {
+  const std::string* consistency = line.Value("consistency");
+  if (line.Has("no-atomic") || (consistency != nullptr && *consistency == "stale")) return false;
+  return line.arguments.size() > 1 || line.Has("atomic");
+}
+
 // The parts are those of one moment, so the string may be newer than `entry`.
 Result<> ShowLargeString(Session& session, const CommandLine& line, EntryView entry) {
   const std::string key(entry.key);
   WholeKeyReader reader = BulkKeyReader(session);
   KVD_ASSIGN_OR_RETURN(const std::optional<client::KeyRoot> whole, ReadLargeString(reader, key));
-  if (!whole || (whole->version != entry.version && line.Has("atomic"))) {
+  if (!whole || (whole->version != entry.version && ReadsTogether(line))) {
     return Failure{
         .reason = "LARGE_COLLECTION",
-        .message = fmt::format("key {} has changed while it was read; try again", ShowKey(key))};
+        .message = fmt::format("key {} has changed while it was read; try again{}", ShowKey(key),
+                               whole ? ", or accept several moments with --no-atomic" : "")};
   }
   entry.version = whole->version;
   entry.value = whole->value;
@@ -129,15 +137,12 @@ Result<> GetOne(Session& session, const CommandLine& line, const std::string& ke
 Result<> GetAtOnce(Session& session, const CommandLine& line,
                    const std::vector<std::string>& keys) {
   KVD_ASSIGN_OR_RETURN(const client::ReadOptions options, ReadOptionsOf(line, session.TimeLeft()));
-  if (options.consistency == client::Consistency::kStale) {
-    return UsageFailure(
-        "get: --atomic does not go with --consistency stale; leave one of them out");
-  }
-  const auto read = session.cluster().Read(keys, {options.timeout});
-  if (!read.ok()) return read.error();
+  const auto answers = session.cluster().GetMany(keys, options);
   size_t shown = 0;
-  return ForEachKey(session, keys, [&](const std::string& key) {
-    return ShowAnswer(session, line, key, (*read)[shown++]);
+  return ForEachKey(session, keys, [&](const std::string& key) -> Result<> {
+    const auto& answer = answers[shown++];
+    if (!answer.ok()) return answer.error();
+    return ShowAnswer(session, line, key, *answer);
   });
 }
 
@@ -150,7 +155,7 @@ Result<> Get(Session& session, const CommandLine& line) {
 
   const auto get_one = [&](const std::string& key) { return GetOne(session, line, key); };
   Result<> result =
-      line.Has("atomic") ? GetAtOnce(session, line, keys) : ForEachKey(session, keys, get_one);
+      ReadsTogether(line) ? GetAtOnce(session, line, keys) : ForEachKey(session, keys, get_one);
   const bool only_values = !line.Has("with-meta") && session.settings().output != Format::kTable;
   if (keys.size() > 1 && only_values && result.exit_code() == ExitCode::kNotFound) {
     session.Note("an absent key has no line, so later values move up; use --default '' or -o json");
@@ -188,12 +193,13 @@ CommandSpec GetCommand() {
               "there. A terminal gets a hash or other collection of the Redis port as a line\n"
               "for each element, and a large one as its type and size. A pipe or file gets no\n"
               "large collection: rc 1. rc 3 if a key does not exist.\n"
+              "Up to 16,384 keys are read at one moment, unless the read is stale.\n"
               "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
               "A key that does not exist has no line, so later values move up. A script\n"
               "that reads values by position needs --default '', or -o json, which names keys.",
-          .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get --atomic a b c",
-                       "kvctl get photo:1 --out cat.jpg", "kvctl get greeting --with-meta",
-                       "kvctl get colour --default blue", "kvctl get greeting --consistency stale"},
+          .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get photo:1 --out cat.jpg",
+                       "kvctl get greeting --with-meta", "kvctl get colour --default blue",
+                       "kvctl get greeting --consistency stale"},
           .min_arguments = 1,
           .max_arguments = CommandSpec::kAnyNumber,
           .prints_bytes = true,
@@ -201,7 +207,8 @@ CommandSpec GetCommand() {
           .options = {{"out", 0, "FILE", "", "write the value to a file; -: to stdout"},
                       {"with-meta", 0, "", "", "version, expiry, partition and owner as well"},
                       {"default", 0, "TEXT", "", "the value of a key that does not exist"},
-                      {"atomic", 0, "", "", "all keys at one moment: up to 1000, and 4 MiB"},
+                      kAtomicRead,
+                      kNoAtomicRead,
                       kConsistency,
                       kKeyEncoding}};
 }

@@ -1,4 +1,4 @@
-// keys, scan, count: the keys of a range. Each page is printed before the next one is read.
+// keys, scan, count: the keys of a range, as they were at one moment.
 
 #include <fmt/format.h>
 
@@ -16,7 +16,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/commands.h"
-#include "client/snapshot.h"
+#include "client/scan.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -26,8 +26,6 @@ constexpr OptionSpec kAfterToken{
     .name = "after", .value = "TOKEN", .text = "continue an earlier run over the same range"};
 constexpr OptionSpec kReverseOrder{.name = "reverse",
                                    .text = "in descending order, from the end of the range"};
-
-constexpr OptionSpec kOneMoment{.name = "atomic", .text = "the keys as they were at one moment"};
 
 struct ScanStyle {
   Format format = Format::kText;
@@ -83,22 +81,6 @@ ScanStyle ScanStyleOf(Session& session, const CommandLine& line) {
   return style;
 }
 
-// With --atomic, takes a snapshot and lets `query` read from it.
-Result<std::optional<client::Snapshot>> SnapshotFor(Session& session, const CommandLine& line,
-                                                    RangeQuery& query) {
-  if (!line.Has("atomic")) return std::optional<client::Snapshot>();
-  if (line.Has("after")) {
-    return UsageFailure("--after would continue at another moment than --atomic; give one of them");
-  }
-  if (query.options.consistency == client::Consistency::kStale) {
-    return UsageFailure("--atomic does not go with --consistency stale; give one of them");
-  }
-  auto snapshot = session.cluster().Snapshot({query.range}, {.timeout = session.TimeLeft()});
-  if (!snapshot.ok()) return BulkFailure(session, snapshot.error());
-  query.options.snapshot = snapshot->token();
-  return std::optional(*std::move(snapshot));
-}
-
 Result<> PrintEntries(Session& session, const client::ScanPage& page, const ScanStyle& style) {
   std::string out;
   for (const client::ScanEntry& entry : page.entries) {
@@ -115,28 +97,31 @@ Result<> PrintEntries(Session& session, const client::ScanPage& page, const Scan
   return session.Print(out);
 }
 
-// Prints up to `limit` keys. It never requests more keys than it will print, because the token for
-// resuming the scan points to the end of a page, and would skip the unprinted keys. The scan of
-// a snapshot has no such token, because the snapshot ends with the command.
+// Prints up to `limit` keys. With --atomic it gives no token for --after, because another run would
+// continue at another moment.
 Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
+  if (const auto id = DiscoverNodes(session).cluster_id) session.Pin(*id);
+  query.options.timeout = PageTimeout(session);
+  query.options.limit = client::kMaxPageEntries;
+  client::ScanIterator scan(session.cluster(), query.range, query.options, limit);
+  const auto next_page = [&] { return scan.NextPage(); };
+  auto page = next_page();
+  // Only --timeout makes the command wait for a cluster that cannot serve its first page.
+  if (!page.ok() && page.error().kind != client::ErrorKind::kUnreachable &&
+      session.settings().timeout_given && IsWorthRetrying(session, page.error(), {})) {
+    page = AwaitPage(session, next_page);
+  }
   std::string token;
-  bool is_first = true;
-  for (uint64_t keys = 0; keys < limit; is_first = false) {
-    if (session.IsOutOfTime()) return WithToken(NotDoneInTime(), token);
-    query.options.timeout = is_first ? session.TimeLeft() : BulkTimeout(session);
-    query.options.limit =
-        static_cast<uint32_t>(std::min<uint64_t>(limit - keys, client::kMaxPageEntries));
-    const auto page = session.cluster().Scan(query.range, query.options);
+  for (uint64_t keys = 0;; page = AwaitPage(session, next_page)) {
     if (!page.ok()) return WithToken(BulkFailure(session, page.error()), token);
-    keys += page->entries.size();
-    if (is_first && !page->next.empty() && keys < limit) {
-      if (const auto id = DiscoverNodes(session).cluster_id) session.Pin(*id);
-    }
-    KVD_RETURN_IF_ERROR(PrintEntries(session, *page, style));
-    if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
-    if (page->next.empty()) return Ok();
-    query.options.after = page->next;
-    if (query.options.snapshot.empty()) token = page->next;
+    if (!*page) break;
+    const client::ScanPage& got = **page;
+    keys += got.entries.size();
+    KVD_RETURN_IF_ERROR(PrintEntries(session, got, style));
+    if (keys == 0 && got.next.empty()) NoteIfPattern(session, query.range);
+    if (got.next.empty()) return Ok();
+    if (query.options.atomic != true) token = got.next;
+    if (keys < limit && session.IsOutOfTime()) return WithToken(NotDoneInTime(), token);
   }
   token.empty() ? session.Note("more keys may follow") : NoteToken(session, token);
   return Ok();
@@ -148,23 +133,24 @@ Result<> Scan(Session& session, const CommandLine& line) {
   }
   const ScanStyle style = ScanStyleOf(session, line);
   KVD_ASSIGN_OR_RETURN(
-      RangeQuery query,
+      const RangeQuery query,
       RangeQueryOf(line, style.keys_only ? client::Want::kKeys : client::Want::kValues,
                    PrefixArgument(line)));
+  if (line.Has("after") && query.options.atomic == true) {
+    return UsageFailure("--after would continue at another moment than --atomic; give one of them");
+  }
   KVD_ASSIGN_OR_RETURN(const uint64_t limit,
                        PositiveNumberOf(line, "limit", std::numeric_limits<uint64_t>::max()));
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
-  KVD_ASSIGN_OR_RETURN(const auto snapshot, SnapshotFor(session, line, query));
   return PrintRange(session, query, limit, style);
 }
 
 Result<> CountKeys(Session& session, const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(RangeQuery query,
+  KVD_ASSIGN_OR_RETURN(const RangeQuery query,
                        RangeQueryOf(line, client::Want::kCount, PrefixArgument(line)));
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
-  KVD_ASSIGN_OR_RETURN(const auto snapshot, SnapshotFor(session, line, query));
   KVD_ASSIGN_OR_RETURN(const uint64_t count, CountRange(session, query));
   if (count == 0) NoteIfPattern(session, query.range);
   return session.Print(session.json() ? nlohmann::ordered_json{{"count", count}}.dump() + "\n"
@@ -193,7 +179,8 @@ std::vector<CommandSpec> ScanCommands() {
                    kAfterToken,
                    kReverseOrder,
                    {"null", '0', "", "", "exact bytes, each ending in NUL: for xargs -0"},
-                   kOneMoment,
+                   kAtomicRead,
+                   kNoAtomicRead,
                    kConsistency,
                    kKeyEncoding}},
       {.name = "scan",
@@ -201,13 +188,14 @@ std::vector<CommandSpec> ScanCommands() {
        .usage = "[PREFIX] [--from KEY] [--to KEY] [--limit N] [--keys-only]",
        .text = "list keys with their values, in order",
        .more = "Prints a line per key: the key, a tab, the value. Control characters and bytes\n"
-               "that are not text are escaped; -o json, hex, base64 and raw are exact. A key\n"
-               "that exists throughout comes exactly once. If --limit or an error ends the scan,\n"
-               "standard error has the token for --after. There is no time limit unless\n"
-               "--timeout is given: rc 12 if it is over.\n"
+               "that are not text are escaped; -o json, hex, base64 and raw are exact. If\n"
+               "--limit or an error ends the scan, standard error has the token for --after,\n"
+               "except with --atomic. There is no time limit unless --timeout is given: rc 12\n"
+               "if it is over.\n"
                "\n"
-               "--atomic reads a snapshot, and has no token. rc 3 if the snapshot is lost: at a\n"
-               "failover, after ten minutes, or if the output is not read for one.",
+               "The keys of one run are of one moment. A long scan keeps a snapshot for that:\n"
+               "rc 3 if it is lost, as after a minute on a full disk. With --no-atomic the scan\n"
+               "needs no snapshot, and a key that exists throughout comes exactly once.",
        .examples = {"kvctl scan user:", "kvctl scan --from log:2030-01 --to log:2030-02 -o json",
                     "kvctl scan log: --reverse --limit 10"},
        .max_arguments = 1,
@@ -220,18 +208,21 @@ std::vector<CommandSpec> ScanCommands() {
                    kAfterToken,
                    kReverseOrder,
                    {"keys-only", 0, "", "", "without the values"},
-                   kOneMoment,
+                   kAtomicRead,
+                   kNoAtomicRead,
                    kConsistency,
                    kKeyEncoding}},
       {.name = "count",
        .run = CountKeys,
        .usage = "[PREFIX] [--from KEY] [--to KEY]",
        .text = "count keys",
-       .more = "There is no time limit unless --timeout is given: rc 12 if it is over.",
+       .more = "Counts the keys of one moment. There is no time limit unless --timeout is\n"
+               "given: rc 12 if it is over.",
        .examples = {"kvctl count user:"},
        .max_arguments = 1,
        .choices = "KEY",
-       .options = {kKeyPrefix, kFromKey, kToKey, kOneMoment, kConsistency, kKeyEncoding}},
+       .options = {kKeyPrefix, kFromKey, kToKey, kAtomicRead, kNoAtomicRead, kConsistency,
+                   kKeyEncoding}},
   };
 }
 

@@ -1,4 +1,4 @@
-// del --prefix: deletes the keys that a scan of the prefix finds.
+// del --prefix: deletes the keys of a prefix, in one transaction if they fit, or else in batches.
 
 #include <fmt/format.h>
 
@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/api/prefix_deletion.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/impact.h"
@@ -48,7 +49,7 @@ class PrefixDeletion {
     BeginRecord(impact);
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, consent));
     AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
-    return recorder_.Conclude(Report(line_.Has("atomic") ? DeleteAtomically() : Delete()));
+    return recorder_.Conclude(Report(Delete()));
   }
 
  private:
@@ -86,6 +87,8 @@ class PrefixDeletion {
       return visit(entries);
     };
     query_.options.want = want;
+    query_.options.limit = client::kMaxPageEntries;
+    query_.options.atomic = false;  // A snapshot would keep the deleted data on a full disk.
     return WalkRange(session_, query_, title, select);
   }
 
@@ -106,32 +109,71 @@ class PrefixDeletion {
   }
 
   Result<> Delete() {
-    const LastWords words(InterruptedText(session_, "run it again to delete the rest"));
-    const Result<> walked =
-        Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads, "deleting",
-             std::bind_front(&BulkWriter::DeleteScanned, &writer_));
-    const Result<> answered = writer_.AwaitAll();
-    deleted_ = writer_.totals().deleted;
-    return walked.ok() ? answered : walked;
+    if (line_.Has("no-atomic")) {
+      const Result<bool> has_found = DeleteInBatches();
+      return has_found.ok() ? Ok() : has_found.status();
+    }
+    KVD_ASSIGN_OR_RETURN(const bool is_done, DeleteAtomically());
+    return is_done ? Ok() : DeleteUntilEmpty();
   }
 
-  Result<> DeleteAtomically() {
+  // Returns false if the keys must be deleted in batches instead.
+  Result<bool> DeleteAtomically() {
     const LastWords words(InterruptedText(session_, "all keys or none are deleted"));
-    KVD_ASSIGN_OR_RETURN(deleted_, atomic_.Run(recorder_));
+    if (line_.Has("atomic")) {
+      KVD_ASSIGN_OR_RETURN(deleted_, atomic_.Run(recorder_));
+      return true;
+    }
+    KVD_ASSIGN_OR_RETURN(const std::optional<uint64_t> deleted, atomic_.Try(recorder_));
+    deleted_ = deleted.value_or(0);
+    return deleted.has_value();
+  }
+
+  // Makes one pass over the prefix, and returns whether it has found any key.
+  Result<bool> DeleteInBatches() {
+    const LastWords words(InterruptedText(session_, "run it again to delete the rest"));
+    const uint64_t kept_before = writer_.totals().kept;
+    bool has_found = false;
+    const Result<> walked =
+        Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads, "deleting",
+             [&](const Entries& entries) {
+               has_found |= !entries.empty();
+               return writer_.DeleteScanned(entries);
+             });
+    const Result<> answered = writer_.AwaitAll();
+    deleted_ = writer_.totals().deleted;
+    kept_ = writer_.totals().kept - kept_before;
+    KVD_RETURN_IF_ERROR(walked.ok() ? answered : walked);
+    return has_found;
+  }
+
+  Result<> DeleteUntilEmpty() {
+    for (int pass = 0; pass < client::kPrefixDeletionPasses; ++pass) {
+      KVD_ASSIGN_OR_RETURN(const bool has_found, DeleteInBatches());
+      if (!has_found) return Ok();
+    }
+    Impact remaining;
+    KVD_RETURN_IF_ERROR(Count(remaining));
+    kept_ = *remaining.deletes;
+    if (kept_ > 0) {
+      session_.Warn("KEYS_REMAIN",
+                    fmt::format("the prefix still has {}, because clients keep writing it; stop "
+                                "them, and run the command again",
+                                Plural(kept_, "key")));
+    }
     return Ok();
   }
 
   Result<> Report(const Result<>& result) {
-    const uint64_t kept = writer_.totals().kept;
     std::string done = "deleted " + Plural(deleted_, "key");
-    if (kept > 0) done += fmt::format(", kept {} written meanwhile", kept);
+    if (kept_ > 0) done += fmt::format(", kept {} written meanwhile", kept_);
     if (!result.ok()) {
       if (deleted_ == 0) return result;
       return WithSuffix(result.status(), fmt::format("; {}, run it again for the rest", done));
     }
-    if (deleted_ + kept == 0) NoteIfPattern(session_, query_.range);
+    if (deleted_ + kept_ == 0) NoteIfPattern(session_, query_.range);
     if (!session_.json()) return session_.PrintUnlessQuiet(done + "\n", done);
-    const nlohmann::ordered_json object{{"deleted", deleted_}, {"kept", kept}};
+    const nlohmann::ordered_json object{{"deleted", deleted_}, {"kept", kept_}};
     return session_.Print(recorder_.WithName(object.dump() + "\n"), done);
   }
 
@@ -143,6 +185,7 @@ class PrefixDeletion {
   BulkWriter writer_{session_, {.keeps_others = true, .recorder = &recorder_}};
   AtomicDeletion atomic_{session_, prefix(), std::bind_front(&PrefixDeletion::IsMeant, this)};
   uint64_t deleted_ = 0;
+  uint64_t kept_ = 0;  // Keys that remain, because clients have written them meanwhile.
 };
 
 }  // namespace

@@ -23,9 +23,9 @@ std::optional<uint32_t> FindLeftOutDatabase(Session& session, const CommandLine&
     candidates.insert(KeyInDatabase(database, prefix));
   }
   for (auto next = candidates.begin(); next != candidates.end();) {
-    const auto page =
-        session.cluster().List({.prefix = std::string(kReservedPrefix), .start = *next}, 1,
-                               {.timeout = PollTimeout(session), .want = client::Want::kKeys});
+    const auto page = session.cluster().List(
+        {.prefix = std::string(kReservedPrefix), .start = *next}, 1,
+        {.timeout = PollTimeout(session), .want = client::Want::kKeys, .atomic = false});
     if (!page.ok() || page->entries.empty()) return std::nullopt;
     const std::string& key = page->entries.front().key;
     if (IsInOtherDatabase(key, prefix)) return DatabaseHolding(key);
@@ -66,7 +66,8 @@ Result<> CheckPrefixIsNotElsewhere(Session& session, const CommandLine& line,
   const auto database = FindLeftOutDatabase(session, line, prefix);
   if (!database) return Ok();
   const auto page = session.cluster().List(
-      {.prefix = prefix}, 1, {.timeout = PollTimeout(session), .want = client::Want::kKeys});
+      {.prefix = prefix}, 1,
+      {.timeout = PollTimeout(session), .want = client::Want::kKeys, .atomic = false});
   if (!page.ok() || !page->entries.empty()) return Ok();
   return RefusalFor({"DATABASE_LEFT_OUT",
                      fmt::format("nothing was changed: database {0} has keys that begin with {1}, "
@@ -77,9 +78,9 @@ Result<> CheckPrefixIsNotElsewhere(Session& session, const CommandLine& line,
 
 void WarnIfPrefixBeginsOtherDatabases(Session& session, const std::string& prefix) {
   if (prefix.empty() || IsReservedKey(prefix) || CoversOnlyDatabaseZero(prefix)) return;
-  const auto page =
-      session.cluster().List({.prefix = std::string(kReservedPrefix)}, 1,
-                             {.timeout = PollTimeout(session), .want = client::Want::kKeys});
+  const auto page = session.cluster().List(
+      {.prefix = std::string(kReservedPrefix)}, 1,
+      {.timeout = PollTimeout(session), .want = client::Want::kKeys, .atomic = false});
   if (!page.ok() || page->entries.empty()) return;
   session.Warn("DATABASE_LEFT_OUT",
                fmt::format("the stored names of databases 1 to 15 also begin with {}, and they are "

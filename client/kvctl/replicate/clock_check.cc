@@ -56,7 +56,8 @@ Result<> ClockCheck::ReadBack(const KeyChanges& written) {
   if (first_lost_ || keys.empty()) return Ok();
   CopySide& target = monitor_.target();
   const auto find_lost = [&]() -> client::Result<std::optional<std::string>> {
-    const auto found = target.session.cluster().GetMany(keys, {.timeout = monitor_.CallTimeout()});
+    const auto found = target.session.cluster().GetMany(
+        keys, {.timeout = monitor_.CallTimeout(), .atomic = false});
     for (size_t i = 0; i < keys.size(); ++i) {
       if (!found[i].ok()) return found[i].error();
       if (!found[i]->entry && lives_on(written.at(keys[i]))) return std::optional(keys[i]);

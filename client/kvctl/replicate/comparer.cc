@@ -50,7 +50,8 @@ class ComparedCluster {
   Result<> Open() {
     DiscoverNodes(own_);
     scan_.emplace(own_.cluster(), client::KeyRange{.prefix = prefix_},
-                  client::ScanOptions{.timeout = CallTimeout(), .limit = client::kMaxPageEntries});
+                  client::ScanOptions{
+                      .timeout = CallTimeout(), .limit = client::kMaxPageEntries, .atomic = false});
     return ReadClock();
   }
 
@@ -94,7 +95,7 @@ class ComparedCluster {
   }
 
   [[nodiscard]] client::Result<RereadEntries> GetAll(const std::vector<std::string>& keys) const {
-    auto answers = own_.cluster().GetMany(keys, {.timeout = CallTimeout()});
+    auto answers = own_.cluster().GetMany(keys, {.timeout = CallTimeout(), .atomic = false});
     RereadEntries entries(keys.size());
     for (size_t i = 0; i < keys.size(); ++i) {
       if (!answers[i].ok()) return answers[i].error();

@@ -50,7 +50,7 @@ Failure FailureOfSource(Failure failure, const std::string& state_file) {
 
 Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std::string& prefix,
                                 const std::string& behind, client::Want want) {
-  client::ScanOptions options{.want = want, .limit = kMostGatheredKeys};
+  client::ScanOptions options{.want = want, .limit = kMostGatheredKeys, .atomic = false};
   const auto scan = [&] {
     options.timeout = monitor.CallTimeout();
     return side.session.cluster().Scan({.prefix = prefix, .start = behind}, options);

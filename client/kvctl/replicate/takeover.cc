@@ -61,7 +61,8 @@ Result<uint64_t> CountCopiedKeys(CopyMonitor& monitor, CopySide& side, const std
   const bool must_filter = !prefix.empty() && !CoversOnlyDatabaseZero(prefix);
   const client::ScanOptions options{
       .timeout = monitor.CallTimeout(),
-      .want = must_filter ? client::Want::kKeys : client::Want::kCount};
+      .want = must_filter ? client::Want::kKeys : client::Want::kCount,
+      .atomic = false};
   const auto open = [&] {
     return client::PartitionWalk::Open(side.session.cluster(), {.prefix = prefix}, options);
   };

@@ -65,7 +65,7 @@ std::vector<Candidate> KnownKeys(const client::Client& cluster, const std::strin
   const auto deadline = std::chrono::steady_clock::now() + kKeysTimeout;
   std::vector<Candidate> found;
   client::KeyRange range{.prefix = prefix};
-  client::ScanOptions options{.want = client::Want::kKeys, .limit = kKeysShown};
+  client::ScanOptions options{.want = client::Want::kKeys, .limit = kKeysShown, .atomic = false};
   while (true) {
     options.timeout = deadline - std::chrono::steady_clock::now();
     if (*options.timeout <= Duration::zero()) return {};

@@ -1,4 +1,4 @@
-// export: writes the keys of a range to a file or a stream, partition by partition.
+// export: writes the keys of a range to a file or a stream, as they were at one moment.
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -99,9 +99,11 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
     return FromLocal(opened.ok() ? file.Write(part) : opened);
   };
   std::optional<backup::Spool> spool;
-  const auto write = [&](const client::ScanPage& page, const client::PartitionWalk&) -> Result<> {
-    KVD_ASSIGN_OR_RETURN(const uint64_t added,
-                         ExportCollections(session, page, format, ThroughSpool(spool, print)));
+  const auto write = [&](const client::ScanPage& page,
+                         const client::PartitionWalk& walk) -> Result<> {
+    KVD_ASSIGN_OR_RETURN(
+        const uint64_t added,
+        ExportCollections(session, page, walk.snapshot(), format, ThroughSpool(spool, print)));
     keys += added;
     return print(format.Encode(page.entries, std::exchange(is_first, false)));
   };
@@ -115,8 +117,9 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   return Ok();
 }
 
-Result<> AppendPage(Session& session, const client::ScanPage& page, std::string position,
-                    const ExportFormat& format, ExportFile& file) {
+Result<> AppendPage(Session& session, const client::ScanPage& page,
+                    const client::PartitionWalk& walk, const ExportFormat& format,
+                    ExportFile& file) {
   uint64_t complete_bytes = 0;
   const auto end = [&] {
     complete_bytes = file.staged_bytes();
@@ -125,16 +128,17 @@ Result<> AppendPage(Session& session, const client::ScanPage& page, std::string 
   const CollectionOutput output{.begin = [&] { return file.Unstage(complete_bytes); },
                                 .write = [&](std::string_view lines) { return file.Stage(lines); },
                                 .end = end};
-  KVD_ASSIGN_OR_RETURN(const uint64_t keys, ExportCollections(session, page, format, output));
+  KVD_ASSIGN_OR_RETURN(const uint64_t keys,
+                       ExportCollections(session, page, walk.snapshot(), format, output));
   const std::string lines = format.Encode(page.entries, /*is_first=*/file.position().empty());
-  return FromLocal(file.Append(lines, keys, std::move(position)));
+  return FromLocal(file.Append(lines, keys, walk.position()));
 }
 
 Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
                       ExportFile& file) {
   query.options.after = file.position();
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk& walk) {
-    return AppendPage(session, page, walk.position(), format, file);
+    return AppendPage(session, page, walk, format, file);
   };
   const LastWords words(InterruptedText(session, "to continue: --resume"));
   Result<> result = WalkRange(session, query, "exporting", write);
@@ -150,8 +154,22 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
   return session.Print(nlohmann::ordered_json{{"exported", file.keys()}}.dump() + "\n", done);
 }
 
+// A user who has asked for stale keys, or for keys of several moments, expects no more.
+void WarnOfTwoStates(Session& session, const client::ScanOptions& options) {
+  if (options.atomic == false || options.consistency == client::Consistency::kStale) return;
+  session.Warn(
+      "TWO_STATES",
+      "the rest of the file is of a later moment than its beginning, so it may have a part "
+      "of a transaction; for one moment, export without --resume");
+}
+
 Result<> Export(Session& session, const CommandLine& line) {
-  KVD_ASSIGN_OR_RETURN(const RangeQuery query, RangeQueryOf(line, client::Want::kValues));
+  KVD_ASSIGN_OR_RETURN(RangeQuery query, RangeQueryOf(line, client::Want::kValues));
+  query.options.limit = client::kMaxPageEntries;
+  if (line.Has("resume") && query.options.atomic == true) {
+    return UsageFailure(
+        "--resume would continue at another moment than --atomic; give one of them");
+  }
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
   const std::string name = line.arguments.empty() ? "-" : line.arguments[0];
@@ -168,7 +186,10 @@ Result<> Export(Session& session, const CommandLine& line) {
   if (!ping.ok()) return ping.error();
   if (ping->cluster_id) session.Pin(*ping->cluster_id);
   ExportFile file(*target, ping->cluster_id.value_or(Uuid{}).ToString(), format.name());
-  if (line.Has("resume")) KVD_RETURN_IF_ERROR(FromLocal(file.Resume()));
+  if (line.Has("resume")) {
+    KVD_RETURN_IF_ERROR(FromLocal(file.Resume()));
+    WarnOfTwoStates(session, query.options);
+  }
   return ExportToFile(session, query, format, file);
 }
 
@@ -181,8 +202,10 @@ CommandSpec ExportCommand() {
           .text = "write keys and values to a file",
           .more =
               "Writes a line per key, in no order, to FILE or standard output: CSV or TSV if\n"
-              "FILE ends in .csv or .tsv, else JSON lines. A further .gz compresses it. A key\n"
-              "that exists throughout comes exactly once, but an export is no snapshot.\n"
+              "FILE ends in .csv or .tsv, else JSON lines. A further .gz compresses it. The\n"
+              "keys are of one moment. rc 3 if the snapshot of that moment is lost, as after\n"
+              "a minute on a full disk. With --no-atomic the export needs no snapshot, and a\n"
+              "key that exists throughout comes exactly once.\n"
               "A large collection of the Redis port takes many lines, and needs JSON lines.\n"
               "\n"
               "In CSV and TSV, an apostrophe keeps a spreadsheet from changing text such as 007\n"
@@ -190,8 +213,8 @@ CommandSpec ExportCommand() {
               "\n"
               "FILE appears when it is complete, and only you may read it. Until then there are\n"
               "FILE.partial and FILE.resume, from which --resume continues after any\n"
-              "interruption. There is no time limit unless --timeout is given: rc 12 if it is\n"
-              "over.",
+              "interruption, at a later moment. There is no time limit unless --timeout is\n"
+              "given: rc 12 if it is over.",
           .examples = {"kvctl export all.jsonl", "kvctl export all.jsonl --resume",
                        "kvctl export --prefix user: -", "kvctl export users.csv.gz --prefix user:"},
           .max_arguments = 1,
@@ -203,6 +226,8 @@ CommandSpec ExportCommand() {
                        false, "jsonl|csv|tsv"},
                       {"raw-cells", 0, "", "", "add no apostrophes; not for spreadsheets"},
                       {"resume", 0, "", "", "continue an interrupted export to FILE"},
+                      kAtomicRead,
+                      kNoAtomicRead,
                       kConsistency,
                       kKeyEncoding}};
 }

@@ -34,9 +34,11 @@ std::vector<WholeKeyReader::Request> FirstCollections(std::span<const client::Sc
 }  // namespace
 
 Result<uint64_t> ExportCollections(Session& session, const client::ScanPage& page,
-                                   const ExportFormat& format, const CollectionOutput& output) {
+                                   const std::string& snapshot, const ExportFormat& format,
+                                   const CollectionOutput& output) {
   uint64_t keys = page.entries.size();
   WholeKeyReader reader = BulkKeyReader(session);
+  reader.UseSnapshot(snapshot);
   for (size_t i = 0, begun = 0; i < page.entries.size(); ++i) {
     const client::ScanEntry& entry = page.entries[i];
     if (!entry.has_parts) continue;

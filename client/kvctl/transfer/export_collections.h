@@ -23,8 +23,10 @@ struct CollectionOutput {
 };
 
 // Exports the keys of `page` that have parts. Returns how many keys of the page are in the export
-// if its other keys are added: a collection may have been deleted since the scan.
+// if its other keys are added: a collection may have been deleted since the scan. That
+// cannot happen if `snapshot` has the token of the snapshot that the page is from.
 Result<uint64_t> ExportCollections(Session& session, const client::ScanPage& page,
-                                   const ExportFormat& format, const CollectionOutput& output);
+                                   const std::string& snapshot, const ExportFormat& format,
+                                   const CollectionOutput& output);
 
 }  // namespace kvd::kvctl

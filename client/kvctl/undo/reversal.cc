@@ -76,9 +76,10 @@ Result<> Reversal::ClearPrefix() {
     }
     return Ok();
   };
-  return WalkRange(session_,
-                   {.range = {.prefix = prefix}, .options = {.want = client::Want::kKeys}},
-                   "comparing", gather);
+  return WalkRange(
+      session_,
+      {.range = {.prefix = prefix}, .options = {.want = client::Want::kKeys, .atomic = false}},
+      "comparing", gather);
 }
 
 Result<> Reversal::Gather(SavedKey saved) {

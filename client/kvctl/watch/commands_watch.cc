@@ -183,8 +183,10 @@ class WatchRun {
       const auto ring = cluster.GetRing({.timeout = PollTimeout(session_)});
       if (ring.ok() && !ring->partitions.empty()) placement_ = ring->key_placement();
     }
-    const auto page = cluster.Scan(
-        range_, {.timeout = PollTimeout(session_), .want = client::Want::kKeys, .after = listed_});
+    const auto page = cluster.Scan(range_, {.timeout = PollTimeout(session_),
+                                            .want = client::Want::kKeys,
+                                            .after = listed_,
+                                            .atomic = false});
     if (!placement_ || !page.ok()) {
       since_failed_page_.emplace();
       return Ok();

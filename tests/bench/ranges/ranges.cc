@@ -106,7 +106,8 @@ class Subject {
 
 Subject::Work PlainScan(bool has_tag) {
   return [has_tag](const client::Client& client, Random& random) {
-    CheckOk(client.Scan({.prefix = PrefixOf(random.Below(kPrefixes), has_tag)}, {.limit = 100}));
+    CheckOk(client.Scan({.prefix = PrefixOf(random.Below(kPrefixes), has_tag)},
+                        {.limit = 100, .atomic = false}));
   };
 }
 

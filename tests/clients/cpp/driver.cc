@@ -56,7 +56,8 @@ Result<Json> Increments(const Client& client, const Json& request) {
 
 Result<Json> GetMany(const Client& client, const Json& request) {
   std::vector<client::GetAnswer> answers;
-  for (auto& answer : client.GetMany(KeysOf(request), {.timeout = TimeoutOf(request)})) {
+  const client::ReadOptions options{.timeout = TimeoutOf(request), .atomic = AtomicOf(request)};
+  for (auto& answer : client.GetMany(KeysOf(request), options)) {
     if (!answer.ok()) return answer.error();
     answers.push_back(*std::move(answer));
   }
@@ -70,16 +71,6 @@ Result<Json> DeleteMany(const Client& client, const Json& request) {
     if (answer->version) ++deleted;
   }
   return Json{{"deleted", deleted}};
-}
-
-Result<Json> EntriesOf(client::ScanIterator scan) {
-  Json entries = Json::array();
-  while (true) {
-    const auto next = scan.Next();
-    if (!next.ok()) return next.error();
-    if (!*next) return Json{{"entries", entries}};
-    entries.push_back(ToJson((*next)->key, {(*next)->value, (*next)->version, (*next)->has_parts}));
-  }
 }
 
 // Performs the steps of a `function`, and returns its answer.
@@ -159,9 +150,13 @@ Result<Json> Call(const Client& client, const std::string& op, const Json& reque
     return ToJson(client.List(RangeOf(request), request.at("limit"), ScanOptionsOf(request)));
   }
   if (op == "delete_prefix") {
-    return AsField("deleted", client.DeletePrefix(BytesOf(request, "prefix"), {timeout}));
+    const client::DeletePrefixOptions options{timeout, AtomicOf(request)};
+    return AsField("deleted", client.DeletePrefix(BytesOf(request, "prefix"), options));
   }
-  if (op == "count") return AsField("count", client.Count(RangeOf(request), {timeout}));
+  if (op == "count") {
+    const client::ReadOptions options{.timeout = timeout, .atomic = AtomicOf(request)};
+    return AsField("count", client.Count(RangeOf(request), options));
+  }
   KVD_CHECK(op == "wait_ready", "the driver knows the operation " + op);
   const auto ready = client.WaitReady({timeout});
   if (!ready.ok()) return ready.error();
@@ -206,8 +201,9 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "get_many") return GetMany(session->client, request);
   if (op == "delete_many") return DeleteMany(session->client, request);
   if (op == "scan") {
-    return EntriesOf(client::ScanIterator(session->client, RangeOf(request), ScanOptionsOf(request),
-                                          request.value("limit", UINT64_MAX)));
+    return Scan(client::ScanIterator(session->client, RangeOf(request), ScanOptionsOf(request),
+                                     request.value("limit", UINT64_MAX)),
+                request);
   }
   if (op == "mirror") return OpenMirror(*session, request);
   if (op == "mirrored") return EntriesOf(session->mirror->mirror.value());
@@ -331,6 +327,30 @@ Driver::Answer Driver::OpenMirror(Session& session, const Json& request) {
   return Json::object();
 }
 
+Driver::Answer Driver::Scan(client::ScanIterator scan, const Json& request) {
+  const bool is_summary = request.value("summary", false);
+  const uint64_t take = request.value("take", UINT64_MAX);
+  const uint64_t gate_after = request.value("gate_after", UINT64_MAX);
+  Json entries = Json::array();
+  uint64_t count = 0;
+  uint64_t bytes = 0;
+  while (count < take) {
+    const auto next = scan.Next();
+    if (!next.ok()) return next.error();
+    if (!*next) break;
+    const client::ScanEntry& entry = **next;
+    bytes += entry.value.size();
+    if (!is_summary) {
+      entries.push_back(ToJson(entry.key, {entry.value, entry.version, entry.has_parts}));
+    }
+    if (++count != gate_after) continue;
+    Write(request, "note", {{"delivered", count}});
+    AwaitSignal(request);
+  }
+  if (is_summary) return Json{{"count", count}, {"bytes", bytes}};
+  return Json{{"entries", entries}};
+}
+
 Driver::Answer Driver::KeepSnapshot(const Client& client, const Json& request) {
   std::vector<client::KeyRange> ranges;
   for (const Json& range : request.at("ranges")) ranges.push_back(RangeOf(range));
@@ -358,7 +378,7 @@ Driver::Answer Driver::ReadSnapshot(const Json& request) {
   if (request.at("op") == "scan_page") {
     return ToJson(snapshot.List(range, limit, ScanOptionsOf(request)));
   }
-  return EntriesOf(snapshot.Iterate(range, ScanOptionsOf(request), limit));
+  return Scan(snapshot.Iterate(range, ScanOptionsOf(request), limit), request);
 }
 
 Driver::Answer Driver::KeepKeys(const Client& client, const Json& request) {

@@ -58,6 +58,7 @@ class Driver {
   void RunTransfer(client::Transaction& transaction, const Json& request, int run);
   Answer Function(const client::Client& client, const Json& request);
   static Answer OpenMirror(Session& session, const Json& request);
+  Answer Scan(client::ScanIterator scan, const Json& request);
   Answer KeepSnapshot(const client::Client& client, const Json& request);
   Answer ReadSnapshot(const Json& request);
   Answer KeepKeys(const client::Client& client, const Json& request);

@@ -71,10 +71,16 @@ client::KeyRange RangeOf(const Json& request) {
           .end = BytesOf(request, "end")};
 }
 
+std::optional<bool> AtomicOf(const Json& request) {
+  if (!request.contains("atomic")) return std::nullopt;
+  return request.at("atomic").get<bool>();
+}
+
 client::ScanOptions ScanOptionsOf(const Json& request) {
   return {.timeout = TimeoutOf(request),
           .after = BytesOf(request, "cursor"),
-          .reverse = request.value("reverse", false)};
+          .reverse = request.value("reverse", false),
+          .atomic = AtomicOf(request)};
 }
 
 client::WriteOptions WriteOptionsOf(const Json& request) {

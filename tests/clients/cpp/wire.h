@@ -21,6 +21,7 @@ using Json = nlohmann::json;
 std::string BytesOf(const Json& request, const char* field);
 std::vector<std::string> KeysOf(const Json& request);
 std::optional<Duration> TimeoutOf(const Json& request);
+std::optional<bool> AtomicOf(const Json& request);
 client::Options OptionsOf(const Json& request);
 client::KeyRange RangeOf(const Json& request);
 client::ScanOptions ScanOptionsOf(const Json& request);

@@ -1,4 +1,4 @@
-"""The options of kvctl for ranges at one moment, and kvctl session, at a real node."""
+"""The commands of kvctl that show or delete ranges at one moment, and kvctl session, at a real node."""
 
 import json
 import os
@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import KVCTL, PATIENCE, RespCluster, await_that
+from harness import KVCTL, PATIENCE, Client, RespCluster, await_that
 
 
 class AtomicTest(unittest.TestCase):
@@ -43,17 +43,41 @@ class AtomicTest(unittest.TestCase):
         return process.stdout.readline()
 
     def test_a_scan_has_one_moment_in_all_its_pages(self) -> None:
-        self.kvctl("txn", *(f"put big/{key} {'v' * 100_000}" for key in range(10, 18)))
-        self.kvctl("txn", *(f"put big/{key} {'v' * 100_000}" for key in range(18, 26)))
-        scan = self.start("scan", "big/", "--atomic")
-        self.read_line(scan)  # The rest of the first page fills the pipe.
-        self.kvctl("del", "big/24", "big/25")
-        self.assertEqual(len(list(iter(lambda: self.read_line(scan), ""))), 15)
-        self.assertEqual(self.kvctl("count", "big/", "--atomic"), "14\n")
+        with Client(self.cluster.resp("n1")) as redis:
+            for options in ((), ("--atomic",)):
+                for key in range(10, 26):
+                    redis("set", f"big/{key}", "v" * 500_000)
+                scan = self.start("scan", "big/", *options)
+                self.read_line(scan)  # The rest of the first page fills the pipe.
+                self.kvctl("del", "big/24", "big/25")
+                self.assertEqual(len(list(iter(lambda: self.read_line(scan), ""))), 15)
+                self.assertEqual(self.kvctl("count", "big/", *options), "14\n")
         self.assertEqual(self.kvctl("keys", "big/", "--atomic", "--reverse", "--limit=1"),
                          "big/23\n")
         self.kvctl("keys", "--atomic", "--after=AAAA", code=2, says="another moment")
         self.kvctl("count", "--atomic", "--consistency=stale", code=2, says="stale")
+
+    def test_an_export_has_its_large_collections_as_they_were_when_it_began(self) -> None:
+        keys = [f"lists/{number}" for number in range(40)]
+        with Client(self.cluster.resp("n1")) as redis:
+            for key in keys:
+                redis("rpush", key, *(os.urandom(1000) for _ in range(100)))
+            before = self.kvctl("export", "--prefix", "lists/").splitlines(keepends=True)
+            export = self.start("export", "--prefix", "lists/")
+            first = self.read_line(export)  # The rest of that collection fills the pipe.
+            self.assertEqual(redis("del", *keys), len(keys))
+        during = [first, *iter(lambda: self.read_line(export), "")]
+        self.assertEqual(export.wait(PATIENCE), 0)
+        self.assertTrue(sorted(during) == sorted(before), (len(during), len(before)))
+
+    def test_more_keys_and_values_than_fit_one_response_are_read_at_one_moment(self) -> None:
+        large = [f"large/{number}" for number in range(10)]
+        with Client(self.cluster.resp("n1")) as redis:
+            for key in large:
+                redis("set", key, "v" * 500_000)
+        absent = [f"absent/{number}" for number in range(2000)]
+        out = self.kvctl("get", "--atomic", "--default=", *large, *absent)
+        self.assertEqual([len(line) for line in out.splitlines()], [500_000] * 10 + [0] * 2000)
 
     def test_a_transaction_can_require_an_empty_prefix(self) -> None:
         check = "check --prefix room/ --if-empty"

@@ -51,7 +51,6 @@ const std::vector<Step>& Values() {
       {"cat puts.txt | kvctl shell -q"},
       {"kvctl shell --keep-going < puts.txt"},
       {"kvctl get a b c"},
-      {"kvctl get --atomic a b c"},
       {"kvctl del a b c --missing-ok"},
       {"kvctl incr visits"},
       {"kvctl incr stock:42 -5"},

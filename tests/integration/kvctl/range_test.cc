@@ -53,20 +53,23 @@ TEST_F(KvctlRangeTest, AReverseScanGoesOnAtItsTokenButOnlyInReverse) {
 }
 
 TEST_F(KvctlRangeTest, AnExportThatFailsInTheMiddleOfALineIsResumedAndRestoresAllKeys) {
+  std::string lines;  // With these keys, the export needs more than one page.
+  for (int i = 0; i < 10'000; ++i) lines += fmt::format("{{\"key\":\"kk{}\",\"value\":\"\"}}\n", i);
+  ASSERT_EQ(cluster_.Kvctl({"import", "-"}, lines).code, 0);
   const std::string file = cluster_.folder() / "all.jsonl";
   const Finished cut =
-      RunToEnd({.command = {"/bin/bash", "-c", R"(trap "" XFSZ; ulimit -f 32; exec "$@")", "bash",
+      RunToEnd({.command = {"/bin/bash", "-c", R"(trap "" XFSZ; ulimit -f 128; exec "$@")", "bash",
                             KvctlBinary(), "-e", cluster_.endpoints(), "export", file}});
   ASSERT_THAT(cut.err, HasSubstr("To continue: --resume")) << cut;
   EXPECT_FALSE(std::filesystem::exists(file));
   EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume", "--prefix", "k1"}).code, 2);
   EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume"}).out,
-            "exported 500 keys to " + file + "\n");
+            "exported 10500 keys to " + file + "\n");
 
-  EXPECT_EQ(cluster_.Kvctl({"del", "--prefix", "k", "--yes"}).out, "deleted 500 keys\n");
+  EXPECT_EQ(cluster_.Kvctl({"del", "--prefix", "k", "--yes"}).out, "deleted 10500 keys\n");
   EXPECT_EQ(cluster_.Kvctl({"count"}).out, "0\n");
-  EXPECT_EQ(cluster_.Kvctl({"import", file}).out, "imported 500 keys\n");
-  EXPECT_EQ(cluster_.Kvctl({"scan"}).out, listing_);
+  EXPECT_EQ(cluster_.Kvctl({"import", file}).out, "imported 10500 keys\n");
+  EXPECT_EQ(cluster_.Kvctl({"scan", "--to", "kk"}).out, listing_);
 }
 
 TEST_F(KvctlRangeTest, AnImportNamesTheLineThatTheClusterRefuses) {

@@ -1,7 +1,8 @@
 # The servers of a small world, for whatever tests need a cluster without having one.
 add_library(kvd_fake_cluster STATIC balancer.cc fake_admin.cc fake_kvd.cc fake_status.cc
   fake_store.cc raw_server.cc
-  fake_kvd/cluster.cc fake_kvd/keys.cc fake_kvd/pipeline.cc fake_kvd/script.cc)
+  fake_kvd/cluster.cc fake_kvd/keys.cc fake_kvd/pipeline.cc fake_kvd/script.cc
+  fake_kvd/states.cc)
 target_link_libraries(kvd_fake_cluster PUBLIC kvd::common PRIVATE kvd_proto)
 kvd_precompiled(kvd_fake_cluster OFF)
 
@@ -12,7 +13,7 @@ kvd_test(client_test EXCEPTIONS
           fork_test.cc late_write_test.cc lost_node_test.cc pipeline_streams_test.cc
           routes_test.cc scan_test.cc seal_test.cc send_window_test.cc translate_test.cc
           shared_call_test.cc transaction_test.cc wait_ready_test.cc write_ids_test.cc
-          scanned_ranges_test.cc session_partition_test.cc
+          scanned_ranges_test.cc session_partition_test.cc one_state_test.cc
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test

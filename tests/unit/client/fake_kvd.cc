@@ -110,6 +110,25 @@ void FakeKvd::ShortenPages(size_t keys) {
   services_->page_keys_ = keys;
 }
 
+void FakeKvd::AfterEachPage(std::function<void(const v1::ScanRequest&)> hook) {
+  services_->Script([&](Services& services) { services.after_page_ = std::move(hook); });
+}
+
+void FakeKvd::LoseSnapshots() {
+  const std::lock_guard lock(services_->store().mu);
+  services_->store().snapshots.clear();
+}
+
+void FakeKvd::LoseNextSnapshots(int times) {
+  const std::lock_guard lock(services_->store().mu);
+  services_->store().snapshots_to_lose = times;
+}
+
+std::vector<std::string> FakeKvd::TakeSnapshotSteps() {
+  const std::lock_guard lock(services_->store().mu);
+  return std::exchange(services_->store().snapshot_steps, {});
+}
+
 void FakeKvd::ActAsOldRelease() {
   services_->is_old_ = true;
 }

@@ -18,6 +18,7 @@
 namespace kvd::v1 {
 class GetStatusRequest;
 class GetStatusResponse;
+class ScanRequest;
 }  // namespace kvd::v1
 
 namespace kvd::client {
@@ -105,6 +106,16 @@ class FakeKvd {
 
   // From now on a page of a scan ends after it has looked at `keys` keys, of whichever partition.
   void ShortenPages(size_t keys);
+
+  // From now on `hook` runs on a thread of the server between reading a page and sending it.
+  void AfterEachPage(std::function<void(const v1::ScanRequest&)> hook);
+
+  // The nodes that share the store lose all their snapshots, or never keep the next `times` ones.
+  void LoseSnapshots();
+  void LoseNextSnapshots(int times);
+
+  // What those nodes were asked since the last call: "take", "replicated", "renew" or "release".
+  [[nodiscard]] std::vector<std::string> TakeSnapshotSteps();
 
   // From now on it refuses Write, Scan and ReadPartition as requests of a later release.
   void ActAsOldRelease();

@@ -119,6 +119,24 @@ void FakeKvd::Store::Batch(const v1::BatchRequest& request, v1::BatchResponse& r
   }
 }
 
+std::string FakeKvd::Store::KeepState() {
+  std::string token = "snapshot " + std::to_string(++snapshots_taken_);
+  if (snapshots_to_lose > 0) {
+    --snapshots_to_lose;
+    return token;
+  }
+  Store& kept = *(snapshots[token] = std::make_unique<Store>());
+  kept.entries = entries;
+  kept.now_ = now_;
+  return token;
+}
+
+const FakeKvd::Store* FakeKvd::Store::StateFor(const std::string& token) const {
+  if (token.empty()) return this;
+  const auto kept = snapshots.find(token);
+  return kept == snapshots.end() ? nullptr : kept->second.get();
+}
+
 std::optional<Refusal> FakeKvd::Store::Scan(const v1::ScanRequest& request,
                                             const KeyPlacement& placement, size_t most_keys,
                                             v1::ScanResponse& response) const {

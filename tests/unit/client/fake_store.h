@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/key_placement.h"
 #include "kvd/v1/kv.pb.h"
@@ -28,6 +30,18 @@ class FakeKvd::Store {
   std::map<std::string, Entry> entries;
   uint64_t version = 0;
   std::map<std::pair<uint64_t, uint64_t>, std::string> applied;  // Answers, by client and sequence.
+  std::map<std::string, std::unique_ptr<Store>> snapshots;       // By token.
+  std::vector<std::string> snapshot_steps;
+  int snapshots_to_lose = 0;
+
+  // Takes a snapshot of all keys, and returns its token.
+  std::string KeepState();
+
+  // Returns the snapshot of `token`, this store if that is empty, or null if it is lost.
+  [[nodiscard]] const Store* StateFor(const std::string& token) const;
+
+  // The stamp of every range. Any write changes it.
+  [[nodiscard]] std::string stamp() const { return std::to_string(version); }
 
   [[nodiscard]] uint64_t VersionOf(const std::string& key) const;
 
@@ -69,6 +83,7 @@ class FakeKvd::Store {
   void AddToPage(const std::string& key, v1::ScanRequest::Want want, v1::ScanResponse& page) const;
 
   UnixMillis now_ = kStartTime;
+  int snapshots_taken_ = 0;
 };
 
 }  // namespace kvd::client

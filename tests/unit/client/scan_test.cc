@@ -110,7 +110,8 @@ TEST_F(ClientScanTest, IteratorGoesOnOverEmptyPages) {
 TEST_F(ClientScanTest, IteratorIsOnePageAheadAndSurvivesItsNode) {
   const Keys expected = Fill("k", 20);
   auto first = std::make_unique<FakeKvd>(cluster_);
-  ScanIterator iterator(*Client::Open(At({first->address(), node_.address()})), {}, {.limit = 3});
+  ScanIterator iterator(*Client::Open(At({first->address(), node_.address()})), {},
+                        {.limit = 3, .atomic = false});
   const int before = node_.calls();
   Keys keys = {iterator.Next()->value().key};
   EXPECT_TRUE(Eventually([&] { return first->calls() + node_.calls() == before + 2; }));
@@ -132,7 +133,9 @@ TEST_F(ClientScanTest, PageThatFailedIsAskedForAgain) {
 }
 
 TEST_F(ClientScanTest, WalkAsksFourPartitionsAtATimeAndCancelsThemWhenItEnds) {
-  auto walk = PartitionWalk::Open(client_, {}, {.timeout = 0s});
+  const std::string beginning = PartitionWalk::Open(client_, {})->position();
+  auto walk =
+      PartitionWalk::Open(client_, {}, {.timeout = 0s, .after = beginning, .atomic = false});
   const int before = node_.calls();
   node_.Hang();
   node_.RefuseNext(1, {.reason = Reason::kPermissionDenied, .message = "no"});
@@ -170,9 +173,10 @@ TEST_F(ClientScanTest, CountAddsAllPagesAndAsksOnePartitionForATag) {
   Fill("{tag}", 7);
   node_.ShortenPages(10);
   EXPECT_EQ(*client_.Count(), 37U);
+  node_.ShortenPages(5);
   const int before = node_.calls();
-  EXPECT_EQ(*client_.Count({.prefix = "{tag}"}), 7U);
-  EXPECT_EQ(node_.calls(), before + 2) << "the ring and one page";
+  EXPECT_EQ(*client_.Count({.prefix = "{tag}"}, {.atomic = false}), 7U);
+  EXPECT_EQ(node_.calls(), before + 4) << "the first page, the ring, and two pages of a partition";
 }
 
 TEST_F(ClientScanTest, AListIsFullDespiteShortPagesAndGoesOnAtItsCursor) {

@@ -110,11 +110,20 @@ grpc::Status FakeKvd::Services::Transact(grpc::ServerContext* context,
                                          const v1::TransactRequest* request,
                                          v1::TransactResponse* response) {
   std::string step = "commit";
-  for (const v1::BatchItem& item : request->items()) step += " " + item.key();
+  for (const v1::BatchItem& item : request->items()) {
+    step += " " + (item.has_range() ? "range" : item.key());
+  }
   NoteStep(step, request->reservation());
   return WriteOnce(context, *request, request->items(0).key(), response, [&] {
     v1::BatchRequest batch;
-    *batch.mutable_items() = request->items();
+    for (const v1::BatchItem& item : request->items()) {
+      if (!item.has_range()) {
+        *batch.add_items() = item;
+      } else if (item.range().unchanged() != store_->stamp()) {
+        response->set_range_failed(true);
+        return grpc::Status::OK;
+      }
+    }
     v1::BatchResponse written;
     store_->Batch(batch, written);
     response->set_written(written.written());
@@ -128,14 +137,10 @@ grpc::Status FakeKvd::Services::Read(grpc::ServerContext* context, const v1::Rea
                                      v1::ReadResponse* response) {
   std::string step = request->reserve() ? "reserve" : "read";
   if (request->omit_values()) step = "versions";
-  for (const std::string& key : request->keys()) {
-    step += " " + key;
-    v1::GetRequest get;
-    get.set_key(key);
-    get.set_omit_value(request->omit_values());
-    if (auto status = Get(context, &get, response->add_values()); !status.ok()) return status;
-  }
+  for (const std::string& key : request->keys()) step += " " + key;
+  if (auto scripted = Scripted(context)) return *scripted;
   NoteStep(step, request->reservation());
+  if (auto status = ReadPiece(*request, *response); !status.ok()) return status;
   if (!request->reserve()) return grpc::Status::OK;
   if (reserving_ == Reserving::kDenied) return ToStatus({Reason::kPermissionDenied, "no"});
   response->set_reservation("T");
@@ -149,14 +154,6 @@ grpc::Status FakeKvd::Services::Write(grpc::ServerContext* context, const v1::Wr
   return WriteOnce(context, *request, request->key(), response, [&] {
     return StatusOf(store_->Write(request->key(), request->write(), *response));
   });
-}
-
-grpc::Status FakeKvd::Services::Scan(grpc::ServerContext* context, const v1::ScanRequest* request,
-                                     v1::ScanResponse* response) {
-  if (is_old_) return Unknown();
-  if (auto scripted = Scripted(context)) return *scripted;
-  const std::lock_guard lock(store_->mu);
-  return StatusOf(store_->Scan(*request, placement(), page_keys_, *response));
 }
 
 // The cut keeps no state: ReadPartition() ignores its tokens.

@@ -62,6 +62,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                      v1::WriteResponse* response) override;
   grpc::Status Scan(grpc::ServerContext* context, const v1::ScanRequest* request,
                     v1::ScanResponse* response) override;
+  grpc::Status Snapshot(grpc::ServerContext* context, const v1::SnapshotRequest* request,
+                        v1::SnapshotResponse* response) override;
   grpc::Status Cut(grpc::ServerContext* context, const v1::CutRequest* request,
                    v1::CutResponse* response) override;
   grpc::Status ReadPartition(grpc::ServerContext* context, const v1::ReadPartitionRequest* request,
@@ -98,6 +100,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::map<std::string, std::string> addresses_;
   std::string waiting_for_;
   StatusEdit status_edit_;
+  std::function<void(const v1::ScanRequest&)> after_page_;
 
   int script_left_ = 0;
   int hangs_left_ = 0;
@@ -109,6 +112,13 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
  private:
   // The refusal of a release that does not know the request.
   static grpc::Status Unknown();
+
+  [[nodiscard]] bool has_atomic_reads() const {
+    return Includes(feature_level_, Feature::kAtomicPages);
+  }
+
+  // Answers a read with as many values as fit into one response.
+  grpc::Status ReadPiece(const v1::ReadRequest& request, v1::ReadResponse& response);
 
   void NoteStep(const std::string& step, const std::string& token);
 

@@ -4,12 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 
 #include "client/kvctl/shell/line_reader.h"
+#include "kvd/v1/kv.pb.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/balancer.h"
 #include "tests/unit/client/kvctl/run_world.h"
@@ -57,11 +59,11 @@ TEST_F(RunRangeTest, TheTokenOfALimitContinuesWithTheNextKey) {
 
 TEST_F(RunRangeTest, AScanThatFailsSaysWhereToContinue) {
   node_.ShortenPages(2);
-  console_.on_out = [&] {
+  node_.AfterEachPage([&](const v1::ScanRequest&) {
     node_.RefuseNext(1, {.reason = Reason::kDataDamaged, .message = "bad disk"});
-  };
-  Err(ExitCode::kDamaged, {"keys", "-o", "json"});
-  console_.on_out = nullptr;
+  });
+  Err(ExitCode::kDamaged, {"keys", "--no-atomic", "-o", "json"});
+  node_.AfterEachPage(nullptr);
   const std::string token = ErrObject()["error"]["next"];
   EXPECT_EQ(Out({"keys", "--after", token}), "b2\nb3\nc\n");
 }
@@ -102,7 +104,7 @@ TEST_F(RunRangeTest, AListingGoesOnAtAnotherNodeIfItsOnlyEndpointIsLost) {
     first->SetAddress("n2", other.address());
     endpoints_ = first->address();
     console_.on_out = [&] { first.reset(); };
-    EXPECT_EQ(std::ranges::count(Out({command}), '\n'), 4) << command;
+    EXPECT_EQ(std::ranges::count(Out({command, "--no-atomic"}), '\n'), 4) << command;
     EXPECT_FALSE(first.has_value());
   }
 }
@@ -127,7 +129,7 @@ TEST_F(RunRangeTest, CommandsOnManyKeysStayInTheClusterInWhichTheyBegan) {
   console_.terminal = true;
   console_.on_out = [&] { tunnel.Repoint(other.address()); };
   const std::vector<std::vector<std::string>> commands = {
-      {"keys"}, {"export"}, {"del", "--prefix", "a"}};
+      {"keys", "--no-atomic"}, {"export"}, {"del", "--prefix", "a"}};
   for (std::vector<std::string> words : commands) {
     words.insert(words.end(), {"--timeout", "1s"});
     // On a busy machine the time may be over before the other cluster has answered.
@@ -146,10 +148,10 @@ TEST_F(RunRangeTest, AListingThroughATunnelDoesNotGoOnAtALocalServer) {
   tunnel->ShortenPages(1);
   tunnel->SetAddress("n1", node_.address());
   endpoints_ = tunnel->address();
-  for (const char* key : {"a", "b"}) Out({"put", key, "v"});
+  for (const char* key : {"a", "b", "c"}) Out({"put", key, "v"});
   console_.on_out = [&] { tunnel.reset(); };
-  EXPECT_NE(Do({"keys", "--timeout", "2s"}), ExitCode::kDone);
-  EXPECT_EQ(console_.out, "a\n");
+  EXPECT_NE(Do({"keys", "--no-atomic", "--timeout", "2s"}), ExitCode::kDone);
+  EXPECT_THAT(console_.out, ::testing::AnyOf("a\n", "a\nb\n"));
 }
 
 TEST_F(RunRangeTest, DeletingAPrefixKeepsWhatIsWrittenAfterItWasListed) {
@@ -157,7 +159,65 @@ TEST_F(RunRangeTest, DeletingAPrefixKeepsWhatIsWrittenAfterItWasListed) {
   for (int i = 0; i < 10; ++i) Out({"-e", later.address(), "put", "a", "new"});
   for (const char* owner : {"n1", "n2"}) node_.SetAddress(owner, later.address());
   node_.LoseAnswers(1'000'000);
-  EXPECT_EQ(Out({"del", "--prefix", "a", "--yes"}), "deleted 0 keys, kept 1 written meanwhile\n");
+  EXPECT_EQ(Out({"del", "--prefix", "a", "--yes", "--no-atomic"}),
+            "deleted 0 keys, kept 1 written meanwhile\n");
+}
+
+TEST_F(RunRangeTest, ASmallPrefixIsDeletedInOneTransaction) {
+  EXPECT_EQ(Out({"del", "--prefix", "b", "--yes"}), "deleted 3 keys\n");
+  EXPECT_THAT(node_.TakeSteps(), ::testing::ElementsAre("commit b1 b2 b3 range"));
+}
+
+TEST_F(RunRangeTest, DeletingAPrefixBesideASteadyWriterSaysThatKeysRemain) {
+  const auto writer = client::Client::Open({.endpoints = {node_.address()}, .timeout = {}});
+  std::atomic<int> pages = 0;
+  node_.AfterEachPage([&](const v1::ScanRequest&) {
+    EXPECT_TRUE(writer->Put("b-" + std::to_string(++pages), "v").ok());
+  });
+  EXPECT_THAT(Out({"del", "--prefix", "b", "--yes"}), HasSubstr("kept 1 written meanwhile"));
+  EXPECT_THAT(console_.err, HasSubstr("still has 1 key"));
+  EXPECT_THAT(node_.TakeSnapshotSteps(), ::testing::IsEmpty());
+}
+
+TEST_F(RunRangeTest, CommandsReadOneStateUnlessTheyAreToldNotTo) {
+  node_.ShortenPages(2);
+  for (const char* command : {"keys", "scan", "count", "export"}) {
+    Out({command});
+    EXPECT_THAT(node_.TakeSnapshotSteps(), ::testing::ElementsAre(::testing::_, "release"));
+    Out({command, "--no-atomic"});
+    Out({command, "--consistency=stale"});
+    EXPECT_THAT(node_.TakeSnapshotSteps(), ::testing::IsEmpty()) << command;
+    Err(ExitCode::kUsage, {command, "--atomic", "--no-atomic"});
+  }
+  Out({"du"});
+  EXPECT_THAT(node_.TakeSnapshotSteps(), ::testing::IsEmpty());
+  Out({"get", "a", "c"});
+  Out({"get", "b1", "b2", "--no-atomic"});
+  EXPECT_THAT(node_.TakeSteps(), ::testing::ElementsAre("read a c"));
+}
+
+TEST_F(RunRangeTest, ALostSnapshotFailsAnExportButNotACount) {
+  node_.ShortenPages(1);
+  console_.on_out = [&] { node_.LoseSnapshots(); };
+  EXPECT_THAT(Err(ExitCode::kNotFound, {"export"}), HasSubstr("--no-atomic"));
+  std::atomic<int> pages = 0;
+  node_.AfterEachPage([&](const v1::ScanRequest&) {
+    if (++pages == 20) node_.LoseSnapshots();
+  });
+  EXPECT_EQ(Out({"count"}), "5\n");
+}
+
+TEST_F(RunRangeTest, AResumedExportWarnsOfItsTwoStates) {
+  const std::string file = default_home_.path() / "all.jsonl";
+  node_.ShortenPages(1);
+  std::atomic<int> pages = 0;
+  node_.AfterEachPage([&](const v1::ScanRequest&) {
+    if (++pages == 20) node_.LoseSnapshots();
+  });
+  EXPECT_THAT(Err(ExitCode::kNotFound, {"export", file}), HasSubstr("--resume"));
+  Err(ExitCode::kUsage, {"export", file, "--resume", "--atomic"});
+  EXPECT_THAT(Out({"export", file, "--resume"}), HasSubstr("5 keys"));
+  EXPECT_THAT(console_.err, HasSubstr("a later moment"));
 }
 
 TEST_F(RunRangeTest, KeysAreCompletedUnlessAShellWouldInterpretThem) {
