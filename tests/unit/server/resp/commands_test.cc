@@ -373,6 +373,23 @@ TEST_F(WalksBesideRenamesTest, AWalkThatLosesItsSnapshotBeginsAgainAFewTimes) {
   EXPECT_TRUE(backend_.range_snapshots.empty());
 }
 
+TEST_F(WalksTest, ASnapshotThatMeetsTooManyWritersIsAskedForAgainAFewTimes) {
+  int refusals = 0;
+  backend_.before = [&](const node::Operation& operation) -> std::optional<Refusal> {
+    const auto* read = std::get_if<node::RangeRead>(&operation);
+    if (read == nullptr || read->release != 0 || refusals == 0) return std::nullopt;
+    --refusals;
+    return Refusal{Reason::kOverloaded, "the keys change all the time"};
+  };
+  refusals = 3;
+  EXPECT_THAT(Say("KEYS *").substr(0, 6), "*2500 ");
+  EXPECT_EQ(std::exchange(refusals, 3), 0);
+  EXPECT_EQ(Say("DBSIZE"), ":2500");
+  EXPECT_EQ(std::exchange(refusals, 4), 0);
+  EXPECT_THAT(Say("DBSIZE"), StartsWith("-"));
+  EXPECT_TRUE(backend_.range_snapshots.empty());
+}
+
 TEST_F(WalksTest, KeysAndDbsizeTakeNoSnapshotBelowFeatureLevel11) {
   backend_.has_atomic_pages = false;
   EXPECT_EQ(Say("DBSIZE"), ":2500");
