@@ -63,7 +63,9 @@ void PieceReader::ServeNext(Ticket ticket, Request& request) {
                                            "values; leave `reserve` and `omit_values` unset"));
   }
   const uint64_t snapshot = ByteReader(read.snapshot).U64().value_or(0);
-  if (read.snapshot != PieceToken(snapshot, shard_.context, read)) {
+  // No token is issued below the feature level, and an older node could not decode a ReadKept.
+  if (!shard_.context.topology->Permits(Feature::kReadsInPieces) ||
+      read.snapshot != PieceToken(snapshot, shard_.context, read)) {
     return shard_.router.Finish(
         ticket,
         BadRequest("snapshot",

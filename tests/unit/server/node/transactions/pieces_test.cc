@@ -141,6 +141,12 @@ TEST_F(PiecesTest, ATokenThatIsDamagedOrOfAnotherReadIsRefused) {
   EXPECT_EQ(Next(), "vvv old old end");
 }
 
+TEST_F(PiecesTest, AClusterWithANodeOfTheLastReleaseRefusesEveryToken) {
+  EXPECT_EQ(Next(), kFirst);
+  World old(World::Options{.old_nodes = 1});
+  EXPECT_THAT(old.InTime(old.Call(kN1, read_)), HasSubstr("the token is damaged"));
+}
+
 TEST_F(PiecesTest, AReadThatReservesHasNoPieces) {
   read_.reserves = true;
   EXPECT_THAT(Next(), StartsWith("VALUE_TOO_LARGE"));
