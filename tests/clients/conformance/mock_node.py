@@ -6,6 +6,7 @@
   mock_node.py minority    see DegradedNode
   mock_node.py majority    see DegradedNode
   mock_node.py reserving   see ReservingNode
+  mock_node.py scanning    see ScanningNode
   mock_node.py shedding    see SheddingNode
   mock_node.py breaking    see SheddingNode
   mock_node.py forgetful   see ForgetfulNode
@@ -18,6 +19,7 @@ its addresses, and ends with its input. Messages are dicts by the field numbers 
 
 import io
 import itertools
+import re
 import sys
 import threading
 import time
@@ -78,6 +80,7 @@ REFUSALS = {
     **dict.fromkeys(("reserving", "minority", "majority"),
                     status(7, "PERMISSION_DENIED", "the client has no such right")),
     **dict.fromkeys(("refusing", "holding"), status(14, "NO_MAJORITY", "n1 is cut off")),
+    "scanning": status(5, "NOT_FOUND", "the snapshot is lost"),
     "marked": status(3, "BAD_REQUEST", "in any words", unknown_to_node="true")}
 CODES = {code.value[0]: code for code in grpc.StatusCode}
 
@@ -290,6 +293,70 @@ class ReservingNode(Node):
         return values | {2: "token", 3: folder.endswith(b"busy")}
 
 
+class ScanningNode(Node):
+    """Is at feature level 11, and logs the requests of each folder. A get returns that log.
+
+    A folder whose name ends with the number N has N keys, and each page has one of them. A value
+    has 1 MiB, and S more bytes in the folder's snapshot number S. An atomic read comes in pieces of
+    one key. In a folder "flaky", the first snapshot or read is lost at its second key. In a folder
+    "doomed", every snapshot is lost at the last key.
+    """
+
+    def __init__(self, kind: str, address: str) -> None:
+        super().__init__(kind, address)
+        self._logs: dict[str, list[str]] = {}
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        request = dict(fields(data))
+        if method == "Get":
+            log = self._logs.get(request[1].decode().removesuffix("log"), [])
+            return {1: True, 2: ",".join(log), 3: 1, 15: SERVED}
+        if method == "Scan":
+            return self._page(request)
+        if method == "Snapshot":
+            return self._snapshot(request)
+        if method == "Read":
+            keys = [key.decode() for number, key in fields(data) if number == 1]
+            return self._piece(keys, request.get(7))
+        answer = super()._answer(method, data)
+        return answer | {5: "0.14.0", 6: 11} if answer and method == "Ping" else answer
+
+    def _begin_state(self, folder: str, verb: str) -> int:
+        log = self._logs.setdefault(folder, [])
+        number = 1 + sum(each.startswith(("take", "read")) for each in log)
+        log.append(f"{verb} {number}")
+        return number
+
+    def _snapshot(self, request: Message) -> Message:
+        for field, verb in (2, "release"), (4, "renew"):
+            if field in request:
+                number, _, folder = request[field].decode().partition(" ")
+                self._logs[folder].append(f"{verb} {number}")
+                return {1: b""}
+        folder = dict(fields(request[1]))[1].decode()
+        number = self._begin_state(folder, "take replicated" if request.get(3) else "take")
+        return {1: f"{number} {folder}"}
+
+    def _page(self, request: Message) -> Message | None:
+        folder, position = request[1].decode(), int(request.get(4, 0))
+        state, is_atomic = int(request.get(12, b"0").split()[0]), request.get(14, 0)
+        word = f"page {state}" if state else "atomic" if is_atomic else "plain"
+        self._logs.setdefault(folder, []).append(word)
+        is_last = position + 1 == int(re.findall(r"\d+", folder)[-1])
+        if "flaky" in folder and state == position == 1 or "doomed" in folder and state and is_last:
+            return None
+        entry = {1: f"{folder}{position:02}", 2: bytes((1 << 20) + state), 3: 1}
+        return {1: entry, 2: 1, 3: "" if is_last else str(position + 1), 6: state > 0, 7: is_atomic}
+
+    def _piece(self, keys: list[str], token: bytes | None) -> Message | None:
+        folder, name = keys[0][:-1], keys[0][-1]
+        if "flaky" in folder and token == f"1 {folder}".encode():
+            return None
+        number = int(token.split()[0]) if token else self._begin_state(folder, "read")
+        value = {1: True, 2: f"{name} of read {number}", 3: 1, 15: SERVED}
+        return {1: value, 4: f"{number} {folder}" if keys[1:] else ""}
+
+
 class DegradedNode(Node):
     """Is n1 of five nodes, of which n4 and n5 are down, and permits no scan.
 
@@ -345,7 +412,7 @@ def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
         return [NodeOfTwo(kind, name, addresses) for name in ("n1", "n2")]
     kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
              "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode,
-             "old": OldNode, "forgetful": ForgetfulNode}
+             "old": OldNode, "forgetful": ForgetfulNode, "scanning": ScanningNode}
     return [kinds.get(kind, Node)(kind, addresses[0])]
 
 

@@ -110,10 +110,10 @@ def many_keys_come_in_the_order_asked_for(me: Player) -> None:
     keys = [f"k{number}" for number in range(1200, 0, -1)]
     me.ok("transact", items=[put(key, key) for key in keys[::3]])
     values = [key if number % 3 == 0 else None for number, key in enumerate(keys)]
-    for op, count in (("get_many", 1200), ("read", 1000)):
-        entries = me.ok(op, keys=keys[:count])["entries"]
-        expect_equal([entry.get("value") if entry["found"] else None for entry in entries],
-                     values[:count])
+    reads: list[Json] = [{"op": "get_many"}, {"op": "get_many", "atomic": False}, {"op": "read"}]
+    for read in reads:
+        entries = me.ok(keys=keys, **read)["entries"]
+        expect_equal([entry.get("value") if entry["found"] else None for entry in entries], values)
     expect_fields(me.ok("delete_many", keys=keys), deleted=400)
     expect_equal(me.ok("scan", prefix="")["entries"], [])
     expect_equal(me.ok("get_many", keys=[])["entries"], [])
@@ -182,6 +182,7 @@ def values_may_have_4_mib_also_at_the_same_time(stage: Stage) -> None:
         with turn:
             for request in [me.send("put", key=key, value=value) for key, value in values.items()]:
                 request.ok()
-        entries = me.ok("get_many", keys=list(values))["entries"]
-        expect_equal([entry["value"] for entry in entries], list(values.values()))
+        for atomic in True, False:  # In pieces, and by concurrent gets.
+            entries = me.ok("get_many", keys=list(values), atomic=atomic)["entries"]
+            expect_equal([entry["value"] for entry in entries], list(values.values()))
         me.ok("delete_many", keys=list(values))

@@ -47,14 +47,23 @@ def a_snapshot_refuses_bad_ranges_and_scans_outside_of_its_own(me: Player) -> No
 
 
 @scenario()
-def a_snapshot_is_lost_with_all_nodes_and_its_release_waits_for_no_outage(stage: Stage) -> None:
+def a_snapshot_outlives_its_owner_and_its_release_waits_for_no_outage(stage: Stage) -> None:
     stage.open()
 
     @stage.each
     def taken(me: Player) -> tuple[Request, str]:
         me.ok("transact", items=[put("{tag}a", ""), put("{tag}b", "")])
         request = snapshot(me, {"prefix": "{tag}"})
+        me.ok("put", key="{tag}b", value="new")
         return request, me.ok("scan_page", snapshot=request.id, limit=1)["cursor"]
+
+    stage.nodes.kill(stage.nodes.owner_of("{tag}"))
+
+    @stage.each
+    def _(me: Player) -> None:
+        request, cursor = taken[me]
+        rest = me.ok("scan_page", snapshot=request.id, limit=1, cursor=cursor)
+        expect_equal(pairs_of(rest["entries"]), ["{tag}b="])
 
     for name in filter(stage.nodes.cluster.is_running, stage.nodes.names):
         stage.nodes.kill(name)  # No state survives its process.

@@ -169,6 +169,21 @@ class TransfersTest(WorkloadTest):
         self.expect("not linearizable", [unknown, read(10, "-4", "4", "1"), read(20, "", "", "")],
                     final)
 
+    def test_a_scan_sees_all_of_a_transfer_or_nothing(self) -> None:
+        def scan(*values: str) -> Call:
+            entries = [{"key": key, "value": value} for key, value in bank(*values).items()]
+            return call("scan", 10, {"entries": entries}, prefix="0/")
+
+        unknown, final = transfer(0, 4, UNKNOWN), bank("-4", "4", "1")
+        self.expect("", [unknown, scan()], final)
+        self.expect("", [unknown, scan("-4", "4", "1")], final)
+        self.expect("not linearizable", [unknown, scan("-4")], final)
+
+    def test_a_count_has_all_keys_of_a_transfer_or_none(self) -> None:
+        for kind, count in (("", 3), ("not atomic", 2), ("not linearizable", 0)):
+            calls = [transfer(0, 4, {}), call("count", 10, {"count": count}, prefix="0/")]
+            self.expect(kind, calls, bank("-4", "4", "1"))
+
     def test_each_transfer_is_counted(self) -> None:
         self.expect("late write", [transfer(0, 1, REFUSED)], bank("-1", "1", "1"))
         self.expect("applied twice", [transfer(0, 1, UNKNOWN)], bank("-2", "2", "2"))

@@ -147,7 +147,13 @@ class Request:
         return {"committed": settlement.committed}
 
     async def scan(self, **arguments: Any) -> Json:
-        return wire.entries([entry async for entry in self._reader.scan(**arguments)])
+        loop = wire.ScanLoop(self._request, arguments)
+        async for entry in self._reader.scan(**arguments):
+            if loop.add(entry):
+                await gates[self._id].wait()
+            if loop.has_enough():
+                break
+        return loop.answer()
 
     async def watch(self, timeout: Any = None, **arguments: Any) -> None:
         watch = watches[self._id] = self._client.watch(**arguments)

@@ -146,7 +146,13 @@ class Request:
         return {"committed": settlement.committed}
 
     def scan(self, **arguments: Any) -> Json:
-        return wire.entries(list(self._reader.scan(**arguments)))
+        loop = wire.ScanLoop(self._request, arguments)
+        for entry in self._reader.scan(**arguments):
+            if loop.add(entry):
+                self._gate.wait()
+            if loop.has_enough():
+                break
+        return loop.answer()
 
     def watch(self, timeout: Any = None, **arguments: Any) -> None:
         watch = watches[self._id] = self._client.watch(**arguments)

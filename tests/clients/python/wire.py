@@ -102,6 +102,36 @@ def entries(found: list[kvd.Entry | None]) -> Json:
     return {"entries": [entry(each) for each in found]}
 
 
+class ScanLoop:
+    """What the loop of a `scan` does with its entries. It takes its fields from the arguments."""
+
+    def __init__(self, request: Json, arguments: Json) -> None:
+        self._request = request
+        self._gate_after = arguments.pop("gate_after", None)
+        self._take = arguments.pop("take", None)
+        self._is_summary = arguments.pop("summary", False)
+        self._entries: list[kvd.Entry | None] = []
+        self._count = self._bytes = 0
+
+    def add(self, found: kvd.Entry) -> bool:
+        """Returns whether the loop has to wait at its gate."""
+        self._count += 1
+        if self._is_summary:
+            self._bytes += len(found.value)
+        else:
+            self._entries.append(found)
+        if is_at_gate := self._count == self._gate_after:
+            send(self._request, note={"delivered": self._count})
+        return bool(is_at_gate)
+
+    def has_enough(self) -> bool:
+        return bool(self._count == self._take)
+
+    def answer(self) -> Json:
+        summary = {"count": self._count, "bytes": self._bytes}
+        return summary if self._is_summary else entries(self._entries)
+
+
 def page(found: kvd.Page) -> Json:
     return entries(list(found.entries)) | ({"cursor": text(found.cursor)} if found.cursor else {})
 
