@@ -376,12 +376,14 @@ uint64_t Database::LookupBytes() const {
   return bytes;
 }
 
-Status Database::Merge(const std::string& from, const std::string& to) {
+Status Database::Merge(const std::string& from, const std::string& to, bool rewrites_lowest) {
   KVD_RETURN_IF_ERROR(Check());
   const rocksdb::Slice begin(from);
   const rocksdb::Slice end(to);
   rocksdb::CompactRangeOptions at_once;
   at_once.allow_write_stall = true;
+  if (rewrites_lowest)
+    at_once.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   const rocksdb::Status merged = db_->CompactRange(at_once, &begin, &end);
   if (merged.ok()) return OkStatus();
   if (merged.IsCompactionTooLarge()) {

@@ -206,7 +206,11 @@ class Database {
   // Compacts the files that hold [from, to), level by level, dropping all deleted and overwritten
   // records. Takes as long as writing the range. May stop half-way with RESOURCE_EXHAUSTED (no disk
   // space) or CANCELLED (StopMerging()). Any other error except corruption is fatal.
-  [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
+  //
+  // A file of the lowest level is left alone if no file above overlaps it. It can have garbage only
+  // if a snapshot needed that when the file was written. `rewrites_lowest` includes such files.
+  [[nodiscard]] Status Merge(const std::string& from, const std::string& to,
+                             bool rewrites_lowest = false);
 
   // If one more file in level 0 would start a compaction, compacts the newest ones there into one
   // of at most `max_bytes`. Does nothing if they are too few, in use, or if space is short.

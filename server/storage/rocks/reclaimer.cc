@@ -90,6 +90,7 @@ void Reclaimer::Run() {
     if (Reclaim(is_busy).ok()) {
       pending_.clear();
       pending_in_index_.reset();
+      has_waited_ = false;
       const absl::Duration pause = kPausePerPartition * static_cast<int64_t>(stays_.size());
       const absl::MutexLock lock(&mu_);
       mu_.AwaitWithTimeout(absl::Condition(&stopping_), std::min(pause, kTryAgainAfter));
@@ -110,12 +111,13 @@ Status Reclaimer::Reclaim(bool is_busy) {
     const size_t waiting = std::erase_if(stretches, [this](const Stretch& stretch) {
       return db_.HasMomentBefore(pending_.at(stretch.partition).found.sequence);
     });
+    has_waited_ = has_waited_ || waiting > 0;
     if (stretches.empty()) {
       if (!is_busy) KVD_RETURN_IF_ERROR(ReclaimIndex());
       return waiting > 0 ? SnapshotNeedsGarbage() : OkStatus();
     }
     const Stretch& worst = *std::ranges::max_element(stretches, {}, &Stretch::garbage);
-    KVD_RETURN_IF_ERROR(db_.Merge(worst.from, worst.to));
+    KVD_RETURN_IF_ERROR(db_.Merge(worst.from, worst.to, /*rewrites_lowest=*/has_waited_));
     // Snapshots may have kept the newer garbage, so it does not count as garbage that stays.
     const uint64_t newer = worst.garbage - pending_.at(worst.partition).found.amount;
     pending_.erase(worst.partition);

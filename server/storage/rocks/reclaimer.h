@@ -107,6 +107,7 @@ class Reclaimer {
   // These last until Reclaim() succeeds, and are used only by `thread_`.
   std::map<PartitionId, Pending> pending_;
   std::optional<Found> pending_in_index_;
+  bool has_waited_ = false;  // A compaction had to wait for a snapshot.
 
   std::atomic<uint64_t> deleted_entries_ = 0;  // Of the key index, since it was last compacted.
   std::atomic<uint64_t> removed_due_ = 0;      // Expiry index removals since the last flush.

@@ -184,7 +184,7 @@ TEST_F(ReclaimTest, DeletesGoOnWhereThereIsNoRoomToMerge) {
   EXPECT_TRUE(store_->Scan(kPartition, 1, "", 1000).value().empty());
 }
 
-// RocksDB merges no files by itself here, however many there are. It still rewrites a file of the
+// RocksDB merges no files by itself here, however many there are. It may rewrite a file of the
 // lowest level when the snapshots that are older than that file have ended.
 class ReclaimBesideSnapshotsTest : public ReclaimTest {
  protected:
@@ -255,7 +255,8 @@ TEST_F(ReclaimBesideSnapshotsTest, GarbageThatALaterSnapshotKeptInACompactionLea
   OfferSearches();
   EXPECT_GE(KeysOnDisk(), 170U);
   later.reset();
-  while (KeysOnDisk() > 50) OfferSearches();
+  for (int round = 0; round < 200 && KeysOnDisk() > 50; ++round) OfferSearches();
+  EXPECT_LE(KeysOnDisk(), 50U);
 }
 
 TEST_F(ReclaimBesideSnapshotsTest, WhatCannotBeReclaimedIsStillTriedOnlyOnce) {
