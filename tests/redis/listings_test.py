@@ -49,7 +49,7 @@ class ListingCase(ClusterCase):
     def fill(self, client: Client, prefix: str, count: int) -> None:
         for start in range(0, count, 1000):
             keys = range(start, min(start + 1000, count))
-            words = itertools.chain.from_iterable((f"{prefix}{key}", 1) for key in keys)
+            words = itertools.chain.from_iterable((f"{prefix}{key}", "1") for key in keys)
             self.assertEqual(client("mset", *words), "OK")
 
 

@@ -126,6 +126,10 @@ RangeChecking Round::RangeCheckingFor(std::span<const node::KeyWrite> items) con
   KVD_CHECK(plan_.tasks.size() == 1 && plan_.lines.empty(), "a task with listed ranges runs alone");
   const Task& task = *plan_.tasks.front();
   if (OnlyDeletesListedKeys(items, task)) return RangeChecking::kNotNeeded;
+  // The previous release could not read this commit's note after a crash and a rollback.
+  if (attempt_->pass->moves_elements && !backend_.cluster().allows_notes_with_ranges) {
+    return RangeChecking::kNotNeeded;
+  }
   if (task.range_conflicts >= Task::kMaxRangeConflicts) return RangeChecking::kSkippedForConflicts;
   return task.listed_ranges->is_too_large() ? RangeChecking::kSkippedForSize
                                             : RangeChecking::kChecked;

@@ -7,7 +7,8 @@ ClusterFacts FactsOf(const topology::Topology& topology, std::optional<bool> lar
           .replicas = topology.AssuredReplication(),
           .has_key_tags = topology.key_tags,
           .was_founded_with_databases = topology.WasFoundedWith(Feature::kDatabases),
-          .allows_parts = node::AllowsParts(topology, large_collections)};
+          .allows_parts = node::AllowsParts(topology, large_collections),
+          .allows_notes_with_ranges = topology.Permits(Feature::kAtomicPages)};
 }
 
 }  // namespace kvd::resp

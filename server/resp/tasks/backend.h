@@ -54,6 +54,7 @@ struct ClusterFacts {
   bool has_key_tags = false;
   bool was_founded_with_databases = false;
   bool allows_parts = false;
+  bool allows_notes_with_ranges = false;  // The note of a commit with pops may have range checks.
 
   [[nodiscard]] bool is_known() const { return partitions > 0; }
 };

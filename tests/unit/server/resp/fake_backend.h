@@ -87,12 +87,14 @@ class FakeBackend final : public Backend {
     return {.partitions = kPartitions,
             .replicas = replicas,
             .was_founded_with_databases = true,
-            .allows_parts = allows_parts};
+            .allows_parts = allows_parts,
+            .allows_notes_with_ranges = allows_notes_with_ranges};
   }
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
   bool knows_cluster = true;
   bool allows_parts = true;
+  bool allows_notes_with_ranges = true;
   bool has_atomic_pages = true;                    // False, as below feature level 11.
   uint32_t max_atomic_keys = node::kMaxScanLimit;  // An atomic page ends early at so many.
   uint32_t replicas = 3;

@@ -94,6 +94,15 @@ TEST_F(ListingTest, AWriteOutsideOfTheRangeIsNoConflict) {
   EXPECT_THAT(ranges_of_commits_, ElementsAre(1));
 }
 
+TEST_F(ListingTest, APopIsCheckedOnlyIfEveryReleaseOfTheClusterCanReadItsNote) {
+  Say("RPUSH q a b c");
+  for (const bool allows : {true, false}) {
+    backend_.allows_notes_with_ranges = allows;
+    Say("MULTI\nKEYS t:*\nLPOP q\nEXEC");
+  }
+  EXPECT_THAT(ranges_of_commits_, ElementsAre(0, 1, 0));
+}
+
 TEST_F(ListingTest, AListedKeyThatExpiresBeforeTheCommitIsAConflict) {
   Say("SET t:1 v PX 500");
   BeforeCommits(1, [this](int) { backend_.Pass(std::chrono::seconds(1)); });
