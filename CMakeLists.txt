@@ -1,13 +1,15 @@
-cmake_minimum_required(VERSION 3.25)
+# kvd is written for CMake 4.4 and GCC 16. It must also build with only the packages of Debian 12.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(kvd VERSION 0.14.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
 
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "kvd needs Linux, and this is ${CMAKE_SYSTEM_NAME}")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)  # The installed headers of the client need only C++20.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and scanning would prevent unity builds.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
@@ -88,6 +90,10 @@ if(KVD_PROGRAMS)
   # Newer versions of GCC take the contents of an empty std::optional for used, in hundreds of lines.
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
     target_compile_options(kvd_options INTERFACE -Wno-maybe-uninitialized)
+  endif()
+  # Debian's abseil includes <ciso646>, about which newer versions of libstdc++ warn.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+    target_compile_options(kvd_options INTERFACE -Wno-cpp)
   endif()
   # It deprecates the only way to lock a mutex that Debian's abseil has.
   if(absl_VERSION VERSION_GREATER_EQUAL 20250814)
