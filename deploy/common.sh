@@ -31,6 +31,9 @@ packages_of() {
     sed -e 's/#.*//' -e '/^\[/d' -e 's/[[:space:]]//g' -e '/^$/d'
 }
 
+# For programs that other machines install: a newer compiler's would need its newer libstdc++.
+use_debians_compiler() { export CC="${CC:-/usr/bin/gcc}" CXX="${CXX:-/usr/bin/g++}"; }
+
 # In bytes. A container sees the memory of the whole machine in /proc, and its own limit in /sys.
 available_memory() {
   local bytes limit file

@@ -59,7 +59,7 @@ def lint(root: Path, unit: Unit, is_quick: bool) -> list[Finding]:
         source.flush()
         checks = [f"--checks={_TEST_CHECKS}"] if unit.compilation.path.startswith("tests/") else []
         ran = subprocess.run(
-            ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", *checks, source.name,
+            ["clang-tidy-22", "--quiet", f"--config-file={root}/.clang-tidy", *checks, source.name,
              "--", *unit.compilation.flags[1:], *_FLAGS, *(_QUICK if is_quick else ())],
             cwd=unit.compilation.folder, text=True, capture_output=True, check=False)
     findings: list[Finding] = []
