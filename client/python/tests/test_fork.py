@@ -112,7 +112,8 @@ def test_a_child_of_another_user_of_grpc_is_refused(client: kvd.Client, endpoint
 
 def test_a_fork_does_not_wait_for_the_channel_of_another_library(endpoint: str, key: str) -> None:
     run_program(f"""
-        import grpc, kvd, os, time
+        import grpc, kvd, os, time, warnings
+        warnings.filterwarnings("ignore", ".*use of fork")  # The other channel has threads.
         other = grpc.insecure_channel("{endpoint}")
         kvd.Client().get("{key}")
         began = time.monotonic()

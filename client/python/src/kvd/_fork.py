@@ -21,9 +21,6 @@ import grpc
 
 from ._core.lease import least_time_left
 
-# Older versions keep their epoll set after a shutdown. Parent and child would share it, and crash
-# on each other's events.
-_KEEPS_EPOLL = [int(part) for part in grpc.__version__.split(".")[:2]] < [1, 59]
 _GRPC_THREADS = (
     "grpc_",
     "event_engine",
@@ -58,9 +55,8 @@ def survive(survivor: Survivor) -> None:
         _survivors[id(survivor)] = survivor
 
 
-@contextlib.contextmanager
-def connecting() -> Iterator[None]:
-    """The caller holds the gate."""
+def before_connecting() -> None:
+    """Raises if gRPC cannot be used in this process. The caller holds the gate."""
     global _has_used_grpc
     if _is_unsafe:
         raise RuntimeError(
@@ -68,31 +64,17 @@ def connecting() -> Iterator[None]:
             "library, so it cannot connect; fork before their first call, close them first, or use "
             "multiprocessing's start method 'spawn'"
         )
-    may_start = not blocking_links and not asyncio_links
-    avoids_epoll = _KEEPS_EPOLL and may_start and "GRPC_POLL_STRATEGY" not in os.environ
     _has_used_grpc = True
-    if avoids_epoll:
-        os.environ["GRPC_POLL_STRATEGY"] = "poll"  # gRPC reads it when it starts.
-    try:
-        yield
-    finally:
-        if avoids_epoll:
-            del os.environ["GRPC_POLL_STRATEGY"]
 
 
-def _read_each(folder: str, pattern: str) -> Iterator[str]:
-    for file in Path("/proc/self", folder).glob(pattern):
-        with contextlib.suppress(OSError):  # The thread has ended, or the file was closed.
+def _thread_names() -> Iterator[str]:
+    for file in Path("/proc/self/task").glob("*/comm"):
+        with contextlib.suppress(OSError):  # The thread has ended.
             yield file.read_text(errors="replace")
 
 
-def _has_epoll_of_grpc() -> bool:
-    """Another library may have started gRPC first. Its set has an edge-triggered eventfd."""
-    return _KEEPS_EPOLL and any("events: 80000019" in file for file in _read_each("fdinfo", "*"))
-
-
 def _has_grpc_stopped() -> bool:
-    return not any(name.startswith(_GRPC_THREADS) for name in _read_each("task", "*/comm"))
+    return not any(name.startswith(_GRPC_THREADS) for name in _thread_names())
 
 
 def _has_open_channel() -> bool:
@@ -153,7 +135,7 @@ def _before() -> None:
     global _grpc_was_running, _has_used_grpc
     gate.acquire()
     if not _is_unsafe:
-        _grpc_was_running = not _shut_down() or _has_epoll_of_grpc()
+        _grpc_was_running = not _shut_down()
         _has_used_grpc &= _grpc_was_running
 
 

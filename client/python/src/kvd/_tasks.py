@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 import grpc
 
@@ -11,14 +11,12 @@ from . import _fork
 from ._core import pipeline
 from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
 
-T = TypeVar("T")
-
 _LONGEST_SHIELD = 1.0  # For how many seconds a release may delay a cancellation.
 
 _running: set[asyncio.Task[Any]] = set()  # A loop keeps only weak references to its tasks.
 
 
-def _start(steps: Steps[T]) -> asyncio.Task[T]:
+def _start[T](steps: Steps[T]) -> asyncio.Task[T]:
     task = asyncio.create_task(steps, name="kvd")
     _running.add(task)
     task.add_done_callback(_running.discard)
@@ -36,7 +34,7 @@ async def _outcome(step: Awaitable[Any]) -> Any:
         return await step
     except grpc.RpcError as error:
         raise CallError.of(error) from None
-    except (grpc.aio.BaseError, asyncio.InvalidStateError):
+    except grpc.aio.BaseError, asyncio.InvalidStateError:
         raise CallError.closed() from None
     except asyncio.CancelledError:
         task = asyncio.current_task()
@@ -109,8 +107,8 @@ class Link:
         self._methods: dict[str, Any] = {}
         self._was_answered = False
         self._closing = self._loop.create_future()
-        with _fork.connecting():
-            self._channel = open_channel(grpc.aio, address, credentials)
+        _fork.before_connecting()
+        self._channel = open_channel(grpc.aio, address, credentials)
         _fork.asyncio_links.add(self)
         self.lifetime = _start(self._live())
 
@@ -219,7 +217,7 @@ class Tasks:
     def spawn(self, steps: Steps[None]) -> None:
         _start(steps)
 
-    async def shield(self, steps: Steps[T]) -> T:
+    async def shield[T](self, steps: Steps[T]) -> T:
         """`asyncio.shield` would not wait, so the caller could close the client or end the loop.
 
         anyio cancels a task again at each `await`, until the task has left the cancelled scope.
@@ -237,7 +235,7 @@ class Tasks:
             raise
         return task.result()
 
-    async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
+    async def gather[T](self, all_steps: Iterable[Steps[T]]) -> list[T]:
         return await asyncio.gather(*all_steps)
 
     async def wait_closed(self) -> None:

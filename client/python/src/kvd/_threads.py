@@ -12,7 +12,7 @@ import threading
 import time
 import types
 from collections.abc import Callable, Generator, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 import grpc
 
@@ -20,14 +20,12 @@ from . import _fork
 from ._core import pipeline
 from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
 
-T = TypeVar("T")
-
 _GATHER_FOR = 0.005
 _GATHER_STEP = 0.001
 _LOOK_AT_ALL_EVERY = 0.005
 
 
-def finish(steps: Steps[T]) -> T:
+def finish[T](steps: Steps[T]) -> T:
     """Runs a coroutine of the core to its end."""
     try:
         while True:
@@ -38,7 +36,7 @@ def finish(steps: Steps[T]) -> T:
 
 
 @types.coroutine
-def _take_turns(signal: "Signal", until: float) -> Generator[tuple["Signal", float], None, None]:
+def _take_turns(signal: Signal, until: float) -> Generator[tuple[Signal, float]]:
     yield signal, until
 
 
@@ -113,7 +111,7 @@ def _read_all(call: Any, deliver: Callable[[bytes], None], go_on: Callable[[], b
             deliver(next(call))
     except grpc.RpcError as error:
         return CallError.of(error)
-    except (StopIteration, ValueError):
+    except StopIteration, ValueError:
         pass  # The node has ended the stream, or the channel was closed.
     return CallError.closed()
 
@@ -138,8 +136,8 @@ class Link:
         self._calls: list[str] = []  # Those in flight. Each step on a list is atomic.
         self._wakes: queue.SimpleQueue[bool] = queue.SimpleQueue()
         _cooperate_with_gevent()
-        with _fork.connecting():
-            self._channel = open_channel(grpc, address, credentials)
+        _fork.before_connecting()
+        self._channel = open_channel(grpc, address, credentials)
         _fork.blocking_links.add(self)
 
     async def call(self, method: str, request: bytes, seconds: float) -> bytes:
@@ -225,10 +223,10 @@ class Threads:
     def spawn(self, steps: Steps[None]) -> None:
         _start(finish, steps)
 
-    async def shield(self, steps: Steps[T]) -> T:
+    async def shield[T](self, steps: Steps[T]) -> T:
         return await steps
 
-    async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
+    async def gather[T](self, all_steps: Iterable[Steps[T]]) -> list[T]:
         running = dict(enumerate(all_steps))
         results: list[Any] = [None] * len(running)
         waits = dict.fromkeys(running, (Signal(), 0.0))

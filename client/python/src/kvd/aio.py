@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Iterable
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from . import _fork
 from ._core import unchecked
@@ -24,8 +24,6 @@ from ._tasks import Tasks
 from .results import Entry, Event, Page, Update
 
 __all__ = ["Client", "Lock", "Mirror", "Session", "Snapshot", "Transaction", "Watch"]
-
-T = TypeVar("T")
 
 
 class Transaction(BaseTransaction):
@@ -116,13 +114,13 @@ class Session(BaseSession):
         await self._exit()
 
 
-class _Iteration(AsyncIterator[T]):
+class _Iteration[T](AsyncIterator[T]):
     """Unlike a generator, it outlives a step that is cancelled, as by `asyncio.wait_for`."""
 
     def __init__(
         self,
         fetch: Callable[[], Awaitable[T | None]],
-        attend: Callable[[], AsyncGenerator[bool, None]],
+        attend: Callable[[], AsyncGenerator[bool]],
     ) -> None:
         self._fetch, self._attend = fetch, attend
         self._attendance = attend()
@@ -165,7 +163,7 @@ class Watch(BaseWatch):
     async def __aexit__(self, *exception: object) -> None:
         self.close()
 
-    async def _attend(self) -> AsyncGenerator[bool, None]:
+    async def _attend(self) -> AsyncGenerator[bool]:
         """asyncio closes this generator when its iteration is dropped, or the event loop ends."""
         self._loop = loop = object()
         try:
@@ -235,7 +233,7 @@ class Client(Operations):
         super().__init__(Caller(settings, self._tasks, on_attempt))
         _fork.survive(self._caller)
 
-    async def transact(
+    async def transact[T](
         self, function: Callable[[Transaction], Awaitable[T]], *, timeout: Seconds | None = None
     ) -> T:
         refuse_generators(function=function)

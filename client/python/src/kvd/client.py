@@ -3,7 +3,7 @@
 import functools
 import math
 from collections.abc import Callable, Iterable, Iterator
-from typing import Concatenate, ParamSpec, Self, TypeVar
+from typing import Concatenate, Self
 
 from . import _fork
 from ._core import unchecked
@@ -24,9 +24,6 @@ from ._core.transaction import BaseTransaction, transact
 from ._core.watch import BaseWatch, watch_request
 from ._threads import Threads, finish
 from .results import Entry, Event, Page, Update
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _refuse_async = functools.partial(refuse_async, "use kvd.aio.Client")
 
@@ -140,7 +137,7 @@ class Watch(BaseWatch):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    def _each(self, fetch: Callable[[], Steps[T | None]]) -> Iterator[T]:
+    def _each[T](self, fetch: Callable[[], Steps[T | None]]) -> Iterator[T]:
         try:
             while item := finish(fetch()):
                 yield item
@@ -181,11 +178,11 @@ class Lock(BaseLock):
         finish(self._exit(has_failed=kind is not None))
 
 
-def _blocking(
+def _blocking[**P, T](
     operation: Callable[Concatenate[Operations, P], Steps[T]],
-) -> Callable[Concatenate["Client", P], T]:
+) -> Callable[Concatenate[Client, P], T]:
     @functools.wraps(operation)
-    def method(client: "Client", /, *arguments: P.args, **keywords: P.kwargs) -> T:
+    def method(client: Client, /, *arguments: P.args, **keywords: P.kwargs) -> T:
         return finish(operation(client._operations, *arguments, **keywords))
 
     return method
@@ -242,7 +239,7 @@ class Client:
     settle = _blocking(Operations.settle)
     wait_ready = _blocking(Operations.wait_ready)
 
-    def transact(
+    def transact[T](
         self, function: Callable[[Transaction], T], *, timeout: Seconds | None = None
     ) -> T:
         """Runs `function`, commits its writes, and returns its result.

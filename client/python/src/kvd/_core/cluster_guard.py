@@ -97,7 +97,7 @@ class ClusterGuard:
         with contextlib.closing(link):
             try:
                 return (await ping(link, _SURVEY_TIMEOUT)).cluster_id == cluster_id
-            except (CallError, DecodeError):
+            except CallError, DecodeError:
                 return link.is_closed  # A fork has closed it, which says nothing about the node.
 
 

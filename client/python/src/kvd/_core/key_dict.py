@@ -1,9 +1,7 @@
 """The dicts that a mirror hands out."""
 
 from collections.abc import ItemsView, Iterator, KeysView, MutableMapping
-from typing import Any, Self, TypeVar
-
-V = TypeVar("V")
+from typing import Any, Self
 
 
 def _stored(key: object) -> object:
@@ -32,7 +30,7 @@ class _Items(ItemsView[Any, Any]):
         return reversed(dict.items(self._mapping))
 
 
-class KeyDict(dict[Any, V]):
+class KeyDict[V](dict[Any, V]):
     """A dict whose keys are bytes. Like a mirror, it takes a str for its UTF-8."""
 
     def __getitem__(self, key: object) -> V:

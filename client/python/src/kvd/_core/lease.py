@@ -24,7 +24,7 @@ NO_HOLDER = b"lost"  # No lock has this value.
 VALID_PART = 0.9  # The rest of the TTL covers an early expiry.
 _LONGEST_NAP = 0.25  # Timers stand still during a suspend, and the lease does not.
 
-_kept: set["Lease"] = set()
+_kept: set[Lease] = set()
 
 
 def least_time_left() -> float:

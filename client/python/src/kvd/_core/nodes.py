@@ -198,7 +198,7 @@ class Nodes:
             ring = cluster_pb2.GetRingResponse.FromString(answer)
         except DisconnectedError:
             raise
-        except (CallError, DecodeError):
+        except CallError, DecodeError:
             return  # The known addresses will do.
         self._members.learn(ring)
         self.routes, self._learned_at = Routes(ring), now()

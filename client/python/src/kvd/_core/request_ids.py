@@ -24,7 +24,7 @@ class RequestId:
         return f"{self.client:x}:{self.sequence}@{self.base}"
 
     @classmethod
-    def parse(cls, text: str) -> "RequestId":
+    def parse(cls, text: str) -> RequestId:
         if not isinstance(text, str):
             raise wrong_type("request_id", text, "the str of OutcomeUnknownError.request_id")
         match = re.fullmatch(r"([0-9a-fA-F]{1,16}):([1-9][0-9]*)@([0-9]+)", text)

@@ -4,12 +4,11 @@ import functools
 import time
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import AbstractContextManager
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import grpc
 
-T = TypeVar("T")
-Steps = Coroutine[Any, Any, T]
+type Steps[T] = Coroutine[Any, Any, T]
 
 # Locks and bases must also age while the machine is suspended.
 now: Callable[[], float] = (
@@ -58,14 +57,14 @@ class CallError(Exception):
         return is_of_grpc and "larger than max" not in self.message
 
     @classmethod
-    def of(cls, error: Any) -> "CallError":
+    def of(cls, error: Any) -> CallError:
         """Converts a `grpc.RpcError` of either form."""
         trailers = dict(tuple(error.trailing_metadata() or ()))
         details = trailers.get("grpc-status-details-bin", b"")
         return cls(error.code(), error.details() or "", details)
 
     @classmethod
-    def closed(cls) -> "CallError":
+    def closed(cls) -> CallError:
         return cls(grpc.StatusCode.UNAVAILABLE, "the connection was closed")
 
 
@@ -147,8 +146,8 @@ class Runtime(Protocol):
     def spawn(self, steps: Steps[None]) -> None:
         """Runs a coroutine in the background."""
 
-    async def shield(self, steps: Steps[T]) -> T:
+    async def shield[T](self, steps: Steps[T]) -> T:
         """Runs a coroutine to its end. A cancelled caller waits for that, but only briefly."""
 
-    async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
+    async def gather[T](self, all_steps: Iterable[Steps[T]]) -> list[T]:
         """Runs coroutines concurrently, and returns their results in order."""

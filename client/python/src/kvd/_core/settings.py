@@ -62,7 +62,7 @@ class Settings:
         try:
             if all(file is None or os.path.isfile(file) for file in self._files):
                 self._pems = [_read_pem(file) for file in self._files]
-        except (OSError, ValueError):
+        except OSError, ValueError:
             pass  # They are being renewed.
         ca, cert, key = self._pems
         return grpc.ssl_channel_credentials(ca, key, cert)

@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Self, TypeVar
+from typing import Self
 
 from ..errors import Error, LockLostError, RefusedError, TimedOutError
 from ..results import Entry
@@ -35,9 +35,6 @@ from .runtime import now
 from .status import is_outage
 from .workspace import Workspace
 from .writes import MAX_ITEMS, Check, PutTerms, item_messages
-
-T = TypeVar("T")
-Run = TypeVar("Run", bound="BaseTransaction")
 
 
 @dataclass(slots=True)
@@ -139,7 +136,7 @@ class BaseTransaction:
             if error.reason not in ("VALUE_TOO_LARGE", "BAD_REQUEST"):
                 raise
 
-    async def _run(self, function: Callable[[Self], Awaitable[T]]) -> T | _Conflict:
+    async def _run[T](self, function: Callable[[Self], Awaitable[T]]) -> T | _Conflict:
         try:
             result = await self._call(function)
             commit = self._prepare(result)
@@ -151,7 +148,7 @@ class BaseTransaction:
         await self._check_guards()
         return conflict or result
 
-    async def _call(self, function: Callable[[Self], Awaitable[T]]) -> T:
+    async def _call[T](self, function: Callable[[Self], Awaitable[T]]) -> T:
         try:
             with unchecked.refused(
                 self._reader.caller, inspect.currentframe(), self._forbid_commit
@@ -283,7 +280,7 @@ def _lock_lost(key: bytes) -> LockLostError:
     )
 
 
-async def transact(
+async def transact[T, Run: BaseTransaction](
     caller: Caller,
     kind: type[Run],
     function: Callable[[Run], Awaitable[T]],

@@ -84,7 +84,7 @@ class _Call:
         try:
             response = pb.WatchResponse.FromString(message)
             self._events += [_event_of(event, self._has_values) for event in response.events]
-        except (DecodeError, KeyError):
+        except DecodeError, KeyError:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
             return None

@@ -4,13 +4,11 @@ import inspect
 import math
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
-from typing import Any, Literal, TypedDict, TypeVar, Unpack, get_args
+from typing import Any, Literal, TypedDict, Unpack, get_args
 
 from ..v1 import kv_pb2 as pb
 from . import arguments
 from .arguments import Data, Range, Seconds, to_amount, to_integer, to_key, to_ttl_ms, to_value
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 MAX_ITEMS = 1000
 MAX_RANGES = 16
@@ -64,7 +62,7 @@ class TouchTerms(_Expiry, total=False):
     """The key has no expiry time, has one, or has one before or after the new one."""
 
 
-def names_its_terms(function: Function) -> Function:
+def names_its_terms[Function: Callable[..., Any]](function: Function) -> Function:
     """Lets `help` and `inspect` show each keyword of a final `**terms: Unpack[...]`."""
     signature = inspect.signature(function)
     *parameters, terms = signature.parameters.values()
