@@ -122,6 +122,13 @@ def test_a_fork_does_not_wait_for_the_channel_of_another_library(endpoint: str, 
     """)
 
 
+def test_a_thread_of_the_program_is_not_taken_for_one_of_grpc(client: kvd.Client, key: str) -> None:
+    with ThreadPoolExecutor(thread_name_prefix="grpc_worker") as pool:
+        pool.submit(client.increment, key).result()
+        in_child(lambda: client.increment(key))
+    assert client.get(key) == b"2"
+
+
 def test_a_fork_gives_up_waiting_before_a_lock_is_lost(
     client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -21,14 +21,8 @@ import grpc
 
 from ._core.lease import least_time_left
 
-_GRPC_THREADS = (
-    "grpc_",
-    "event_engine",
-    "lifeguard",
-    "timer_manager",
-    "default-exec",
-    "resolver-e",
-)
+# The whole names, as Linux shortens them. A thread of the program may have one that begins alike.
+_GRPC_THREADS = frozenset({"event_engine", "grpc_global_tim", "grpc_shutdown", "lifeguard"})
 
 
 class Closable(Protocol):
@@ -70,11 +64,11 @@ def before_connecting() -> None:
 def _thread_names() -> Iterator[str]:
     for file in Path("/proc/self/task").glob("*/comm"):
         with contextlib.suppress(OSError):  # The thread has ended.
-            yield file.read_text(errors="replace")
+            yield file.read_text(errors="replace").removesuffix("\n")
 
 
 def _has_grpc_stopped() -> bool:
-    return not any(name.startswith(_GRPC_THREADS) for name in _thread_names())
+    return _GRPC_THREADS.isdisjoint(_thread_names())
 
 
 def _has_open_channel() -> bool:
