@@ -22,6 +22,10 @@ jobs:
         with: { node-version: 20 }
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
+      # setup-python has no builds for Debian. The link keeps conda-forge's libraries from CMake.
+      - run: |
+          micromamba create -y -p "$HOME/python" -c conda-forge python=3.15 pip
+          ln -s "$HOME"/python/bin/python3 "$HOME"/python/bin/python3.15 /usr/local/bin
       - run: bash .ci/run
         env:
           KVD_CI_BASE: >-

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """What deploy/ hands to systemd and containers, judged without either of them running:
 
   tests/deploy/deploy_test.py KVD

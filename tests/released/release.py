@@ -53,6 +53,8 @@ def needs_cold_start(release: Path) -> bool:
 
 def unpack(archive: Path, folder: Path) -> Path:
     with tarfile.open(archive) as opened:
+        # Since Python 3.14, the default filter drops the modes of folders, which kvd checks.
+        setattr(opened, "extraction_filter", lambda member, _: member)
         opened.extractall(folder)
     return folder
 

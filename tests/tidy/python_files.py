@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path, PurePath
 
@@ -12,9 +11,12 @@ from tree import Finding
 # tests/clients/python/check reads these, with stricter tools and with the package's dependencies.
 _OF_THE_CLIENT = ("client/python/", "tests/clients/python/")
 
+# Debian's Python has the tools, and is the oldest one that these files must run on.
+_PYTHON = "/usr/bin/python3"
+
 
 def _run(root: Path, where: str, tool: str, *arguments: str) -> list[Finding]:
-    ran = subprocess.run([sys.executable, "-B", "-m", tool, *arguments], cwd=root, text=True,
+    ran = subprocess.run([_PYTHON, "-B", "-m", tool, *arguments], cwd=root, text=True,
                          env=os.environ | {"MYPYPATH": "tests"}, capture_output=True,
                          check=False)
     if ran.returncode == 0:
