@@ -1,4 +1,4 @@
-"""The commands of kvctl that show or delete ranges at one moment, and kvctl session, at a real node."""
+"""The commands of kvctl that show or delete ranges at one moment, and its session, at a node."""
 
 import json
 import os
