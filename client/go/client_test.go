@@ -115,11 +115,9 @@ func TestConcurrentLargeValuesAreSpreadOverMessages(t *testing.T) {
 	c, prefix := open(t)
 	var group sync.WaitGroup
 	for i := range 12 {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			equal(t, errorOf(c.Put(ctx, fmt.Sprint(prefix, i), make([]byte, 1<<20))), nil)
-		}()
+		})
 	}
 	group.Wait()
 }

@@ -196,7 +196,7 @@ func (c *connection) handshake(nodes *nodes) (err error) {
 		grpc.WithKeepaliveParams(
 			keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		// A fixed window spares the pings by which gRPC would measure the link.
-		grpc.WithInitialWindowSize(windowBytes), grpc.WithInitialConnWindowSize(windowBytes),
+		grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(mostReceivedBytes)))
 	if err != nil {
 		return errors.New(c.address + " " + err.Error())

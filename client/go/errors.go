@@ -172,8 +172,8 @@ func quote(key string) string {
 }
 
 // as returns the error of the type E that err wraps, or nil.
-func as[E error](err error) (found E) {
-	errors.As(err, &found)
+func as[E error](err error) E {
+	found, _ := errors.AsType[E](err)
 	return found
 }
 

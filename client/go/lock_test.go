@@ -16,7 +16,7 @@ import (
 // blockedWaiters counts the goroutines that wait for a lock.
 func blockedWaiters() (count int) {
 	stacks := make([]byte, 1<<20)
-	for _, stack := range strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
+	for stack := range strings.SplitSeq(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
 		if strings.Contains(stack, "[select") && strings.Contains(stack, "(*Client).Lock(") {
 			count++
 		}
@@ -80,13 +80,11 @@ func TestABusyQueueLetsAnotherClientHaveTheLock(t *testing.T) {
 	defer running.Wait()
 	defer stop()
 	for range 4 {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for limited.Err() == nil {
 				must(busy.Lock(ctx, key)).Unlock(ctx)
 			}
-		}()
+		})
 	}
 	eventually(t, "it is held", func() bool { return errorOf(other.Get(ctx, key)) == nil })
 	must(other.Lock(limited, key)).Unlock(ctx)

@@ -31,14 +31,12 @@ func TestASessionHasAtMostAThousandKeys(t *testing.T) {
 	var puts sync.WaitGroup
 	var refused atomic.Int32
 	for i := range mostItems + 1 {
-		puts.Add(1)
-		go func() {
-			defer puts.Done()
+		puts.Go(func() {
 			if err := s.Put(ctx, fmt.Sprint(prefix, i), nil); err != nil {
 				fails(t, err, ErrInvalid, "1000 keys")
 				refused.Add(1)
 			}
-		}()
+		})
 	}
 	puts.Wait()
 	equal(t, refused.Load(), 1)

@@ -36,7 +36,7 @@ func (c *Client) Snapshot(ctx context.Context, ranges ...Range) (*Snapshot, erro
 	s := c.OpenSnapshot(owned.token, ranges...)
 	s.owned = owned
 	// A forgotten snapshot is not released, because its token may be in use elsewhere.
-	runtime.SetFinalizer(s, func(s *Snapshot) { s.owned.detach() })
+	runtime.AddCleanup(s, func(owned *ownedSnapshot) { owned.detach() }, owned)
 	return s, nil
 }
 

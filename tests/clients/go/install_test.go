@@ -52,7 +52,7 @@ func shell(t *testing.T, files map[string]string, script string) string {
 			export GOPROXY="file://$(go env GOMODCACHE)/cache/download" GOSUMDB=off
 			export GOFLAGS="$(go env GOFLAGS) -mod=mod -modcacherw"
 			cp "$library/go.sum" .
-			printf 'module example\ngo 1.23.0\nrequire %s v0.14.0\n' "$module" >go.mod
+			printf 'module example\ngo 1.27.0\nrequire %s v0.14.0\n' "$module" >go.mod
 			`+script)
 		command.Dir = folder
 		command.Env = append(os.Environ(), "module="+module, "library="+must(filepath.Abs(library)))

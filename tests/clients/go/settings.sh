@@ -16,11 +16,3 @@ export GORACE="halt_on_error=1 atexit_sleep_ms=0"
 
 # The compiler and the linters spend much of their time on collecting garbage.
 go() { GOGC=400 command go "$@"; }
-
-# staticcheck reads what the compiler has written, so its release must know that of Go.
-case "$(go env GOVERSION)" in
-  go1.2[34]*) staticcheck_release=2025.1.1 staticcheck_version=v0.6.1 ;;
-  *) staticcheck_release=2026.1 staticcheck_version=v0.7.0 ;;
-esac
-staticcheck_home="$made/staticcheck-$staticcheck_version-$(go env GOVERSION)"
-staticcheck="$staticcheck_home/bin/staticcheck"

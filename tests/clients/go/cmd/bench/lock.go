@@ -70,9 +70,7 @@ func handOvers(lockers []locker, duration time.Duration) map[string]any {
 	var running sync.WaitGroup
 	turns, began := make([]int, len(lockers)), time.Now().Add(warmUp)
 	for caller, lock := range lockers {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for time.Since(began) < duration {
 				unlock := lock(key)
 				isHandOver := resource.use(caller)
@@ -83,7 +81,7 @@ func handOvers(lockers []locker, duration time.Duration) map[string]any {
 				}
 				must(true, unlock())
 			}
-		}()
+		})
 	}
 	running.Wait()
 	return map[string]any{"operations": count.Load(), "seconds": duration.Seconds(),

@@ -87,14 +87,12 @@ func speed(call func(key string), callers int, duration time.Duration) map[strin
 	var running sync.WaitGroup
 	began := time.Now()
 	for range callers {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for time.Since(began) < duration {
 				once()
 				operations.Add(1)
 			}
-		}()
+		})
 	}
 	running.Wait()
 	return map[string]any{"operations": operations.Load(), "seconds": time.Since(began).Seconds()}

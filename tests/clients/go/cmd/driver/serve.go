@@ -136,11 +136,11 @@ func versioned(version uint64, err error) (object, error) {
 }
 
 func written(result object, err error) (object, error) {
-	if failed := new(kvd.ConditionError); errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*kvd.ConditionError](err); ok {
 		return object{"written": false, "failed_key": []byte(failed.Key),
 			"actual_version": fmt.Sprint(failed.ActualVersion)}, nil
 	}
-	if failed := new(kvd.RangeError); errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*kvd.RangeError](err); ok {
 		return object{"written": false, "failed_key": []byte(failed.Start),
 			"range_failed": true}, nil
 	}
