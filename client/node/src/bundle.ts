@@ -12,7 +12,7 @@ function canRequire(): boolean {
 }
 
 const isNeeded = !canRequire();
-if (isNeeded) Reflect.set(globalThis, "require", Reflect.get(process, "getBuiltinModule"));
+if (isNeeded) Reflect.set(globalThis, "require", process.getBuiltinModule.bind(process));
 
 export function restoreGlobals(): void {
   if (isNeeded) Reflect.deleteProperty(globalThis, "require");

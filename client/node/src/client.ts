@@ -302,6 +302,11 @@ export class Client {
     this.#engine.close();
   }
 
+  /** Closes the client at the end of a `using` block. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #run<T>(operation: operations.Operation<T>, options: CallOptions): Promise<T> {
     return this.#engine.run(operation, this.#engine.budget(options));
   }

@@ -207,8 +207,9 @@ export class Engine {
   }
 
   async #awaitTurn(operation: Operation, budget: Budget): Promise<void> {
-    let wake = (): void => undefined;
-    await budget.race(new Promise<void>((resolve) => this.#waiting.add((wake = resolve))));
+    const { promise: turn, resolve: wake }: PromiseWithResolvers<void> = Promise.withResolvers();
+    this.#waiting.add(wake);
+    await budget.race(turn);
     if (this.#waiting.delete(wake)) throw new Retry(operation, budget).conclude();
   }
 

@@ -30,8 +30,8 @@ export class LockQueue {
 
   /** Calls `acquire` when all earlier waiters are done, or for one try when `wait` is over. */
   async inTurn<T>(wait: Budget, acquire: () => Promise<T>): Promise<T> {
-    let wake = (): void => undefined;
-    const turn = new Promise<void>((resolve) => this.#waiters.push((wake = resolve)));
+    const { promise: turn, resolve: wake }: PromiseWithResolvers<void> = Promise.withResolvers();
+    this.#waiters.push(wake);
     try {
       if (this.#waiters.length > 1) await wait.race(turn);
       return await acquire();
@@ -45,8 +45,8 @@ export class LockQueue {
   async awaitRelease(wait: Budget): Promise<boolean> {
     const onRelease = this.#onRelease;
     if (!onRelease) return false;
-    let wake: (isReleased: boolean) => void = () => undefined;
-    const released = new Promise<boolean>((resolve) => onRelease.add((wake = resolve)));
+    const { promise: released, resolve: wake } = Promise.withResolvers<boolean>();
+    onRelease.add(wake);
     const isReleased = await wait.race(released);
     onRelease.delete(wake);
     return isReleased ?? false;

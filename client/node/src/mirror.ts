@@ -108,6 +108,11 @@ export class Mirror implements Iterable<Entry> {
     this.#stop.abort(new ClosedError("the mirror is closed"));
   }
 
+  /** Closes the mirror at the end of a `using` block. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #isShown({ expiresAt }: Entry): boolean {
     return !expiresAt || this.#options.atomic === true || expiresAt.getTime() > this.#asOf;
   }

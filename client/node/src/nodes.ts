@@ -84,7 +84,7 @@ export class Nodes {
    * runs out, all remaining places are dialled for later calls.
    */
   async connect(passedOver: ReadonlySet<string>, whole: Budget): Promise<Connection | undefined> {
-    const isSpare = [...this.#places.values()].some((at) => at.connection?.isOpen);
+    const isSpare = this.#places.values().some((at) => at.connection?.isOpen);
     const budget = isSpare ? whole.atMost(SPARE_SEARCH_LIMIT) : whole;
     const failedBefore = now() - (isSpare ? SPARE_REDIAL_AFTER : REDIAL_AFTER);
     const dials = new Set<Promise<unknown>>();
@@ -105,14 +105,14 @@ export class Nodes {
   /** Whether no node was ever reached, and each endpoint has failed for good after `time`. */
   isHopelessSince(time: number): boolean {
     const hasFailed = ({ failure }: Place) => failure?.isLasting && failure.at >= time;
-    return !this.#current && [...this.#places.values()].every(hasFailed);
+    return !this.#current && this.#places.values().every(hasFailed);
   }
 
   /** Whether no node was ever reached, and after `time` one did not fit the TLS settings. */
   rejectsTlsSince(time: number): boolean {
     const rejects = ({ failure }: Place) =>
       failure && failure.at >= time && (failure.isOfTls || failure.hangUps >= MOST_HANG_UPS);
-    return !this.#current && [...this.#places.values()].some(rejects);
+    return !this.#current && this.#places.values().some(rejects);
   }
 
   /** Why connect() has found no node. NODE_TOO_OLD only if no node at all was admitted. */

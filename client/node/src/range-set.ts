@@ -80,7 +80,7 @@ export class RangeSet {
 }
 
 function checkLimits(stamps: Map<string, number>): void {
-  const keys = [...stamps.values()].reduce((sum, count) => sum + count, 0);
+  const keys = stamps.values().reduce((sum, count) => sum + count, 0);
   if (stamps.size <= MOST_STAMPS && keys <= MOST_KEYS) return;
   throw new RangeError(
     `the scans of the transaction have ${keys} keys in ${stamps.size} pages, the limit is ` +

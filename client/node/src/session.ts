@@ -74,6 +74,11 @@ export class Session {
     return this.#closing?.catch(() => undefined) ?? (this.#closing = this.#close());
   }
 
+  /** Closes the session at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async #close(): Promise<void> {
     this.#ended.abort(new ClosedError("the session is closed; make a new one"));
     const timeout = Math.min(this.#engine.settings.timeout, Math.max(this.#owner.ttl, 1000));
@@ -94,7 +99,7 @@ export class Session {
   #homeOf(name: string): SessionGroup | undefined {
     const [home, tag] = [this.#homes.get(name), this.#engine.nodes.ring?.keyTags && tagOf(name)];
     if (home ?? !tag) return home?.group;
-    return [...this.#homes].find(([other]) => tagOf(other) === tag)?.[1].group;
+    return this.#homes.entries().find(([other]) => tagOf(other) === tag)?.[1].group;
   }
 
   async #locate(key: Buffer, budget: Budget): Promise<SessionGroup> {
@@ -109,7 +114,7 @@ export class Session {
     this.#ended.signal.throwIfAborted();
     const old = this.#homes.get(nameOf(put.key))?.bytes ?? 0;
     const bytes = Math.max(old, bytesOf(put));
-    const total = [...this.#homes.values()].reduce((sum, home) => sum + home.bytes, bytes - old);
+    const total = this.#homes.values().reduce((sum, home) => sum + home.bytes, bytes - old);
     if (total > MAX_VALUE_BYTES || (old === 0 && this.#homes.size >= MAX_ITEMS)) {
       throw new RangeError(`a session has at most ${MAX_ITEMS} keys and 4 MiB; make another`);
     }

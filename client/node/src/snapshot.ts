@@ -75,7 +75,8 @@ export class Snapshot {
   }
 
   #withRange<T extends ScanOptions>(options: T): T {
-    if (typeof options !== "object") return options; // The scan refuses it.
+    const given: unknown = options; // JavaScript can pass anything.
+    if (typeof given !== "object") return options; // The scan refuses it.
     const hasRange = [options.prefix, options.start, options.end].some(
       (bound) => (bound ?? "").length !== 0,
     );

@@ -20,6 +20,10 @@ when_changed() {
   echo "$sum" >"$stamp"
 }
 
+# Two releases of TypeScript are installed. The package's own compiles everything. That of this
+# folder serves only typescript-eslint, which does not work with TypeScript 7 yet.
+tsc() { "$package/node_modules/.bin/tsc" "$@"; }
+
 npm_ci() { npm ci --ignore-scripts --prefer-offline --loglevel=error --prefix "$1" >&2; }
 
 install_all() {

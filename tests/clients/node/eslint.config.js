@@ -1,11 +1,12 @@
 // ./check runs this from the root of the repository.
 
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import ts from "typescript-eslint";
 
 const testRunner = { from: "package", package: "node:test", name: ["test", "describe"] };
 
-export default ts.config(js.configs.recommended, ts.configs.strictTypeChecked, {
+export default defineConfig(js.configs.recommended, ts.configs.strictTypeChecked, {
   languageOptions: { parserOptions: { projectService: true } },
   rules: {
     "max-len": ["error", 100],

@@ -321,6 +321,22 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.equal(warn.mock.callCount(), 2);
   });
 
+  test("the end of a using block closes a client, a mirror and a session", async () => {
+    const script = `import { Client } from "kvd-client";
+    const client = new Client();
+    {
+      using mirror = await client.mirror("using/"); // An open one would keep the process alive.
+      await using session = client.session({ ttl: 3_600_000 });
+      await session.put("using/member", "here");
+    }
+    console.log(await client.exists("using/member"));
+    {
+      using closing = client;
+    }
+    console.log(await client.exists("using/member").catch((error) => error.name));`;
+    assert.equal(await support.runScript(script, node.address), "false\nClosedError\n");
+  });
+
   test("works in an ES module that esbuild has bundled, and leaves no global", async (t) => {
     const contents = `import { Client } from "kvd-client";
     const client = new Client({ endpoints: "${node.address}", timeout: 0 });

@@ -9,11 +9,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Client, type ClientOptions } from "kvd-client";
 
-export const HERE = fileURLToPath(new URL("..", import.meta.url));
+export const HERE = join(import.meta.dirname, "..");
 export const PACKAGE = join(HERE, "../../../client/node");
 export const PATIENCE = 60_000;
 
