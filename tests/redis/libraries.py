@@ -52,7 +52,7 @@ def maven_project(folder: str) -> dict[str, Command]:
     shutil.copy(CLIENTS / folder / "pom.xml", made)
     run("mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", cwd=made)
     path = f"{made}:{made}/target/dependency/*"
-    run("javac", "-cp", path, "-d", made, *sources)
+    run("javac", "--release", "25", "-cp", path, "-d", made, *sources)
     return {source.stem.lower(): ["java", "-ea", "-cp", path, source.stem] for source in sources}
 
 
