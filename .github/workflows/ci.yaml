@@ -12,14 +12,22 @@ jobs:
     # Tests make mounts, network namespaces and roots of other systems.
     container: { image: "debian:12", options: --privileged --init }
     steps:
-      - run: apt-get update && apt-get install -y ca-certificates git
-      - uses: actions/checkout@v4
+      - run: apt-get update && apt-get install -y ca-certificates curl git
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       - run: git config --global --add safe.directory '*'
-      - uses: actions/setup-go@v5
-        with: { go-version: "1.26", cache: false }
-      - uses: actions/setup-node@v4
-        with: { node-version: 20 }
+      - uses: actions/setup-go@v7
+        with: { go-version: "1.27", cache: false }
+      - uses: actions/setup-node@v7
+        with: { node-version: 26 }
+      - uses: actions/setup-java@v6
+        with: { distribution: temurin, java-version: 25 }
+      - name: Set up Maven
+        env: { VERSION: 3.10.3 }
+        run: |
+          folder="https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$VERSION"
+          curl -fsS "$folder/apache-maven-$VERSION-bin.tar.gz" | tar -xz -C /opt
+          echo "/opt/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       # setup-python has no builds for Debian. The link keeps conda-forge's libraries from CMake.
@@ -37,7 +45,7 @@ jobs:
           bash .ci/run package
           ./deploy/build-packages
       - if: github.ref_type == 'tag'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: release
           path: |
@@ -50,7 +58,7 @@ jobs:
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { name: release }
       - run: |
           gh release view "$GITHUB_REF_NAME" ||
