@@ -92,7 +92,7 @@ if(KVD_PROGRAMS)
     target_compile_options(kvd_options INTERFACE -Wno-maybe-uninitialized)
   endif()
   # Debian's abseil includes <ciso646>, about which newer versions of libstdc++ warn.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)  # GCC, or a clang that uses its library.
     target_compile_options(kvd_options INTERFACE -Wno-cpp)
   endif()
   # It deprecates the only way to lock a mutex that Debian's abseil has.
