@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "common/bytes.h"
+#include "server/node/core/full_link.h"
 #include "server/node/requests/refusals.h"
 
 namespace kvd::node {
@@ -114,7 +115,11 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
   }
 
   void OnFailed(Refusal refusal) override {
-    if (bytes_ > kMaxReadBytes && pieces_.MayAnswer(read())) return pieces_.ServeFirst(ticket_);
+    // An owner's replies overflow its link by themselves if they are too large for one response.
+    const bool is_too_large = bytes_ > kMaxReadBytes || IsFullLink(refusal);
+    if (is_too_large && !IsAbandoned() && pieces_.MayAnswer(read())) {
+      return pieces_.ServeFirst(ticket_);
+    }
     shard_.router.Finish(ticket_, std::move(refusal));
   }
 

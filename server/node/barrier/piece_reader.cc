@@ -10,6 +10,7 @@
 #include "common/features.h"
 #include "common/hash.h"
 #include "server/node/barrier/key_snapshot.h"
+#include "server/node/core/full_link.h"
 #include "server/node/requests/refusals.h"
 
 namespace kvd::node {
@@ -107,6 +108,9 @@ void PieceReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply&& re
   Piece& piece = pieces_.at(ticket);
   if (auto* values = std::get_if<KeptValues>(&reply)) {
     piece.replies.emplace(partition, std::move(*values));
+  } else if (piece.batch.size() > 1 && IsFullLink(std::get<Refusal>(reply))) {
+    piece.replies.emplace(partition, KeptValues{});
+    piece.has_filled_link = true;
   } else if (!piece.refusal) {
     piece.refusal = std::get<Refusal>(std::move(reply));
   }
@@ -116,6 +120,10 @@ void PieceReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply&& re
   if (piece.refusal) return Fail(ticket, *std::move(piece.refusal));
   const std::optional<size_t> next_keys = TakeBatch(piece);
   const size_t gathered = piece.answer.values.size();
+  // The same batch would fill the link again, so the piece ends here, or has only the first key.
+  if (std::exchange(piece.has_filled_link, false)) {
+    return gathered > 0 ? Answer(ticket) : SendBatch(ticket, piece, 1);
+  }
   if (gathered == 0) return Fail(ticket, Busy(*request));  // The owner had no time left to read.
   const bool has_time = shard_.context.now - request->accepted < request->budget / 4;
   const bool goes_on = next_keys && gathered < AtomicReadOf(*request).keys.size() &&

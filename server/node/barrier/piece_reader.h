@@ -43,6 +43,7 @@ class PieceReader {
     std::vector<PartitionId> batch = {};
     std::map<PartitionId, KeptValues> replies = {};
     std::optional<Refusal> refusal = {};
+    bool has_filled_link = false;  // An owner could not send all its replies at once.
     size_t in_flight = 0;
   };
 

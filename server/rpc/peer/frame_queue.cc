@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/node/core/full_link.h"
 #include "server/node/core/request_table.h"
 
 namespace kvd::rpc {
@@ -67,15 +68,6 @@ uint64_t SizeOf(const node::SnapshotChunk& chunk) {
 template <typename T>
 void Append(std::vector<T>& to, std::vector<T>& from) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
-}
-
-Refusal QueueFull() {
-  return {.reason = Reason::kOverloaded,
-          .message =
-              "too many large values are on their way to the node that was asked; not "
-              "read; try again in 50 ms",
-          .metadata = {},
-          .retry_after = std::chrono::milliseconds(50)};
 }
 
 template <typename T>
@@ -156,7 +148,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
         !ReserveSpace(SizeOf(reply))) {
       // The queue is full, so replace a reply that carries data by a refusal. Other replies are
       // kept, because a successful write must not be reported as refused.
-      if (node::DataBytesOf(reply.result) > 0) reply.result = QueueFull();
+      if (node::DataBytesOf(reply.result) > 0) reply.result = node::FullLink();
       queued_bytes_ += SizeOf(reply);
     }
     replies_.push_back(std::move(reply));

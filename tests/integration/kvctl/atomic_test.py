@@ -1,5 +1,6 @@
 """The commands of kvctl that show or delete ranges at one moment, and its session, at a node."""
 
+import itertools
 import json
 import os
 import subprocess
@@ -149,6 +150,28 @@ class AtomicTest(unittest.TestCase):
         self.kvctl("put", "held/b", "other")
         self.assertEqual((first.wait(PATIENCE), second.wait(PATIENCE)), (-15, 12))
         self.assertEqual(self.kvctl("scan", "held/"), "held/b\tother\n")
+
+
+class LargeReadTest(unittest.TestCase):
+    def test_a_read_succeeds_although_one_owner_has_more_values_than_its_link_queues(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        names = ("n1", "n2", "n3")
+        cluster = RespCluster(folder, names, settings="limits: { max_value_bytes: 4MiB }\n")
+        self.addCleanup(cluster.end)
+        cluster.start_all()
+
+        def kvctl(node: str, *words: str, stdin: str = "") -> str:
+            return subprocess.check_output(
+                [KVCTL, "-e", cluster.endpoints(node), "--timeout=30s", *words],
+                env={"HOME": str(folder)}, input=stdin, text=True)
+
+        # One of the three nodes owns at least two of these, and a link queues 4 MiB.
+        values = {f"k{number}": str(number) * 3_000_000 for number in range(4)}
+        for key, value in values.items():
+            kvctl("n1", "put", key, "-", stdin=value)
+        for name, keys in itertools.product(names, itertools.combinations(values, 2)):
+            out = kvctl(name, "get", *keys)
+            self.assertTrue(all(values[key] in out for key in keys), (name, keys))
 
 
 if __name__ == "__main__":
