@@ -17,7 +17,7 @@ from tree import Finding, with_their_sources
 _FROZEN = re.compile(r"tests/released/\w+/")
 # The analyzer follows both branches of every assertion: seconds for one test.
 _TEST_CHECKS = "-clang-analyzer-*"
-_FLAGS = ("-UNDEBUG", "-Wthread-safety", "-Werror")
+_FLAGS = ("-UNDEBUG", "-Wthread-safety", "-Werror", "-Wno-unknown-warning-option")
 # A ninth of the steps that the analyzer takes in one function before it gives up.
 _QUICK = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")
 # gRPC's verifiers delete themselves, which the analyzer takes for a leak in this header.

@@ -7,6 +7,7 @@
 
 #include "common/key_placement.h"
 #include "server/driver/reads.h"
+#include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/scan_reader.h"
 #include "tests/simulation/rules/sound_copies.h"
 #include "tests/simulation/world/recovery.h"

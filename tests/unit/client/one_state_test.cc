@@ -251,7 +251,7 @@ TEST_F(OneStateTest, LargeValuesComeInPiecesAndALostPieceStartsTheReadAgain) {
 TEST_F(OneStateTest, MoreKeysThanOneReadTakesNeedSeveralUnlessThatIsForbidden) {
   Keys keys;
   for (size_t i = 0; i < kMaxReadKeys; ++i) keys.push_back(std::to_string(i));
-  keys.push_back("0");
+  keys.emplace_back("0");
   EXPECT_TRUE(client_.GetMany(keys).back().ok());
   EXPECT_EQ(node_.TakeSteps().size(), 1U) << "a repeated key counts once";
   keys.insert(keys.end(), {"a", "b"});

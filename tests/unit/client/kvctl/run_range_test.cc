@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "client/client.h"
 #include "client/kvctl/shell/line_reader.h"
 #include "kvd/v1/kv.pb.h"
 #include "tests/support/eventually.h"
