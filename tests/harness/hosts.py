@@ -11,6 +11,7 @@ import mmap
 import os
 import struct
 import subprocess
+import tempfile
 from pathlib import Path
 from typing import Callable, Iterable, Iterator
 
@@ -93,7 +94,8 @@ class Network:
         cover(Path("/etc/hosts"), "127.0.0.1 localhost\n" + "".join(
             f"{address} {host_name(host)}\n" for host, address in addresses.items()))
         table = Link * len(self.hosts) ** 2
-        memory = os.memfd_create("links")
+        memory, name = tempfile.mkstemp()  # Not every build of Python has os.memfd_create().
+        os.unlink(name)
         os.ftruncate(memory, ctypes.sizeof(table))
         self._links = table.from_buffer(mmap.mmap(memory, 0))
         files = [memory, *(_add_host(host, address) for host, address in addresses.items())]
