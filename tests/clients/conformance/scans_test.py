@@ -33,7 +33,7 @@ def a_scan_and_the_deletion_of_a_prefix_go_through_all_pages(me: Player) -> None
     expect_equal([entry["key"] for entry in part], keys[10:20])
     expect_equal(keys_of(me.ok("scan", prefix="k/", limit=1001)), keys[:1001])
     expect_equal(keys_of(me.ok("scan", prefix="k/", atomic=False)), keys)
-    me.send("delete_prefix", prefix="k/", atomic=True).error("refused", says="1000")
+    me.send("delete_prefix", prefix="k/", atomic=True).error("bad_input", "refused", says="1000")
     expect_fields(me.ok("delete_prefix", prefix="k/00", atomic=False), deleted=100)
     expect_fields(me.ok("delete_prefix", prefix="k/"), deleted=2000)
     expect_fields(me.ok("delete_prefix", prefix="k/"), deleted=0)
