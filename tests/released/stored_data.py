@@ -76,6 +76,16 @@ def crash_in_first_start(cluster: Cluster, kvd: Path, node: str) -> None:
     del cluster.environment[node]
 
 
+def has_verified(kvctl: Path, endpoints: str) -> bool:
+    """False if a replica could not be compared, as while a stored job still moves replicas."""
+    incomplete = 12
+    ran = subprocess.run([kvctl, "-e", endpoints, "verify"], capture_output=True, text=True,
+                         check=False)
+    if ran.returncode not in (0, incomplete):
+        sys.exit(f"verify: exit code {ran.returncode}\n{ran.stdout}{ran.stderr}")
+    return ran.returncode == 0
+
+
 def check_sound(release: Path, kvctl: Path, endpoints: str, name: str = "released") -> None:
     """The upgrade ends by itself, the keys are as they were, and the replicas agree."""
     newest = max(levels().values())
@@ -83,7 +93,7 @@ def check_sound(release: Path, kvctl: Path, endpoints: str, name: str = "release
                lambda: (ask(kvctl, endpoints, "ping") or {})["feature_level"] == newest)
     compare(kvctl, endpoints, expected_of(release, name))
     ask(kvctl, endpoints, "put", "k1", "written by a later release")
-    subprocess.run([kvctl, "-e", endpoints, "-q", "verify"], check=True, stdout=subprocess.DEVNULL)
+    await_that("all replicas are compared", lambda: has_verified(kvctl, endpoints))
 
 
 def check_all_nodes(release: Path, binaries: Path, folder: Path) -> None:
