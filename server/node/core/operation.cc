@@ -133,9 +133,9 @@ std::span<const RangeCheck> RangesOf(const Operation& operation) {
 std::string_view KeyOf(const Operation& operation) {
   if (const auto* get = std::get_if<Get>(&operation)) return get->key;
   const auto writes = WritesOf(operation);
-  if (!writes.empty()) return writes.front().key;
+  if (!writes.empty()) return writes[0].key;
   if (const auto* get = std::get_if<GetParts>(&operation)) return get->key;
-  if (const auto ranges = RangesOf(operation); !ranges.empty()) return ranges.front().range.start;
+  if (const auto ranges = RangesOf(operation); !ranges.empty()) return ranges[0].range.start;
   const auto* read = std::get_if<AtomicRead>(&operation);
   return read == nullptr || read->keys.empty() ? std::string_view() : read->keys.front();
 }
