@@ -20,8 +20,10 @@ _TEST_CHECKS = "-clang-analyzer-*"
 _FLAGS = ("-UNDEBUG", "-Wthread-safety", "-Werror", "-Wno-unknown-warning-option")
 # A ninth of the steps that the analyzer takes in one function before it gives up.
 _QUICK = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")
-# gRPC's verifiers delete themselves, which the analyzer takes for a leak in this header.
-_FALSE_ALARM = "grpcpp/security/tls_certificate_verifier.h"
+# gRPC's verifiers delete themselves, which the analyzer takes for a leak in the first header.
+# It misses that a move empties an AnyInvocable, and so finds a double free in the second.
+_FALSE_ALARMS = ("grpcpp/security/tls_certificate_verifier.h",
+                 "absl/functional/internal/any_invocable.h")
 _MESSAGE = re.compile(r"^(\S+?):(\d+):\d+: (error|note): (.*)$", re.MULTILINE)
 
 
@@ -73,7 +75,7 @@ def lint(root: Path, unit: Unit, is_quick: bool) -> list[Finding]:
             findings[-1] = findings[-1]._replace(message=note)
     if ran.returncode != 0 and not findings:
         return [Finding(unit.origin(1)[0], 1, f"clang-tidy failed:\n{ran.stdout}{ran.stderr}")]
-    return [each for each in findings if not each.path.endswith(_FALSE_ALARM)]
+    return [each for each in findings if not each.path.endswith(_FALSE_ALARMS)]
 
 
 def check(root: Path, build: Path, texts: dict[str, str], changed: set[str],
