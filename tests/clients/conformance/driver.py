@@ -161,7 +161,7 @@ class Driver(Program):
         self._numbers = itertools.count(1)
         self._lock = threading.Lock()
         self._open: dict[int, Request] = {}
-        self._closed_sessions: dict[int, Request] = {}
+        self._answered_with_callbacks: dict[int, Request] = {}
         self._broken = ""
         self._lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
         for work in (self._read, self._write):
@@ -205,11 +205,11 @@ class Driver(Program):
     def _deliver(self, message: Json) -> None:
         if "note" not in message:
             request = self._open.pop(message["id"])
-            if request.op == "session":
-                self._closed_sessions[request.id] = request
+            if request.op in ("session", "lock"):
+                self._answered_with_callbacks[request.id] = request
         else:
-            # Closing a session does not wait for a callback that has already started.
-            request = self._closed_sessions.get(message["id"]) or self._open[message["id"]]
+            # Closing a session or releasing a lock does not wait for a callback that has started.
+            request = self._answered_with_callbacks.get(message["id"]) or self._open[message["id"]]
         request.receive(message)
 
     def _break(self, why: str) -> None:
