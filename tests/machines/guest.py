@@ -95,8 +95,11 @@ def _add_programs(programs: Path, root: Path, folder: str) -> None:
     for name in ("kvd", "kvctl"):
         _output("strip", "-o", root / folder / name, programs / name)
         for library in re.findall(r"\s/(\S+) \(0x", _output("ldd", programs / name)):
-            if not (root / library).exists():
-                _copy(Path("/", library), root / library)
+            # The guest has no ld.so.cache, by which the host finds a newer compiler's libraries.
+            is_in_system = library.startswith(("lib", "usr/lib"))
+            target = root / (library if is_in_system else f"usr/lib/{Path(library).name}")
+            if not target.exists():
+                _copy(Path("/", library), target)
 
 
 def make_image(folder: Path, programs: Mapping[str, Path]) -> Image:
