@@ -100,6 +100,26 @@ class Nodes:
             self._relays[name].heal()
         eventually("all nodes are ready", self.cluster.is_ready)
 
+    def restart_unobserved(self, key: str) -> None:
+        """Kills all nodes, and admits clients only when each has replayed the key's partition.
+
+        This writes the key. A node is ready before it has applied its whole log.
+        """
+        for name in filter(self.cluster.is_running, self.names):
+            self.kill(name)
+        for name in self.names:
+            self._start(name)
+        eventually("all nodes are ready", self.cluster.is_ready)
+        self.kvctl("put", key, "")
+        eventually("all nodes have the key", lambda: all(
+            self._has_applied(name, key) for name in self.names))
+        self.heal()
+
+    def _has_applied(self, name: str, key: str) -> bool:
+        """The answer to a stale read names the node that has served it as its owner."""
+        found = self.kvctl("get", key, "--consistency", "stale", "-e", self.cluster.endpoints(name))
+        return bool(found) and json.loads(found)["owner"] == name
+
     def _start(self, name: str) -> None:
         if not self.cluster.is_running(name):
             self.cluster.start(name, KVD)

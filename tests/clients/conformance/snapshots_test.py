@@ -65,9 +65,9 @@ def a_snapshot_outlives_its_owner_and_its_release_waits_for_no_outage(stage: Sta
         rest = me.ok("scan_page", snapshot=request.id, limit=1, cursor=cursor)
         expect_equal(pairs_of(rest["entries"]), ["{tag}b="])
 
-    for name in filter(stage.nodes.cluster.is_running, stage.nodes.names):
-        stage.nodes.kill(name)  # No state survives its process.
-    stage.nodes.heal()
+    # No state survives its process. But a replica that replays the mark of a snapshot keeps the
+    # state again, if a page or a renewal has told it by then that the snapshot is in use.
+    stage.nodes.restart_unobserved(f"{{tag}}after restart {stage.folder.name}")
 
     @stage.each
     def _(me: Player) -> None:
