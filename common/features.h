@@ -42,6 +42,8 @@ enum class Feature : uint32_t {
   kSnapshotMarks = 11,   // All replicas may keep the state of a snapshot, at a SnapshotMark.
   kPartsByDefault = 11,  // Keys may get parts by default, however old the cluster is.
   kAtomicPages = 11,     // All nodes can prove that their part of a page has not changed.
+  kWatchSnapshots = 11,  // All owners can serve the poll of a watch from a snapshot.
+  kWholeUpdates = 11,    // A standby stores whether its copy is in the middle of an update.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

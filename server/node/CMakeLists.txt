@@ -36,8 +36,9 @@ kvd_module(server/node
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc
           transactions/coordinator.cc transactions/finisher.cc transactions/participant.cc
           transactions/transaction_service.cc
-          watch/aligner.cc watch/applied_through.cc watch/lane.cc watch/poll_executor.cc
-          watch/recent_events.cc watch/shared_moments.cc watch/shared_polls.cc
+          watch/aligner.cc watch/applied_through.cc watch/first_pages.cc watch/lane.cc
+          watch/poll_executor.cc watch/recent_events.cc watch/shared_moments.cc
+          watch/shared_polls.cc
           watch/watch_token.cc watch/watcher.cc watch/watches.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
        absl::btree absl::inlined_vector

@@ -57,9 +57,11 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
       lookups(context, effects, outbox, peers, replicas, digests, expiry, locks, bounds, stalls,
               damage, LastNumber(context)),
       watches{.recent = {context, options.recent_event_bytes},
-              .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
-              .moments = {context, admission, routes, clocks, locks, transactions.barrier()},
-              .clients = {context, effects, admission, subrequests, watches.moments}} {
+              .polls = {context, effects, replicas, expiry, locks, cuts, watches.recent, requests},
+              .moments = {transactions.shard(), admission, clocks, transactions.barrier()},
+              .first_pages = {context, admission, clocks, subrequests},
+              .clients = {context, effects, admission, subrequests, watches.moments,
+                          watches.first_pages}} {
   requests.SetExecutors(
       {&gets, &writes, &admin, &atomic_pages, &scans.executor, &watches.polls, &reads,
        &transactions.cut_executor(), &transactions, &gets, &gets, &transactions.range_reader()},

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,6 +21,7 @@
 #include "common/shared_bytes.h"
 #include "common/types.h"
 #include "server/partition/history.h"
+#include "server/storage/store.h"
 
 namespace kvd::partition {
 
@@ -97,6 +100,9 @@ struct WatchCursor {
 
   friend bool operator==(const WatchCursor&, const WatchCursor&) = default;
 };
+
+// Earlier states of partitions, from which a watcher is served instead of the newest ones.
+using KeptStates = std::map<PartitionId, std::shared_ptr<const storage::PartitionSnapshot>>;
 
 // The most bytes of one log entry's events in a page, which has to fit a frame between nodes. Only
 // the Redis port makes entries with more. Their events are read from the disk, in several pages.

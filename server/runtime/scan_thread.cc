@@ -102,9 +102,9 @@ driver::Report ScanThread::Read(node::EventsJob& job) {
   if (clock_.Now() >= job.deadline) {
     return driver::EventsResult{job.ticket, partition::WatchPage{.behind = true}};
   }
-  return driver::EventsResult{job.ticket,
-                              partition::ReadEvents(store_, log_, job.query, std::move(job.cursors),
-                                                    job.max_bytes, PaceFor(job.deadline))};
+  return driver::EventsResult{
+      job.ticket, partition::ReadEvents(store_, log_, job.query, std::move(job.cursors),
+                                        job.max_bytes, PaceFor(job.deadline), job.kept)};
 }
 
 ScanThreads::ScanThreads(const storage::Store& store, const storage::Log& log, const Clock& clock,

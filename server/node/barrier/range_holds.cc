@@ -148,7 +148,9 @@ void RangeHolds::SumUp(Reading& reading, const ScanPage& page) const {
 LockGranted RangeHolds::GrantOf(HoldPurpose purpose, Part& part) {
   if (purpose == HoldPurpose::kCheck) return {part.grant, RangesDigested{std::move(part.digests)}};
   if (purpose == HoldPurpose::kMoment) return {part.grant, part.applied};
-  return {part.grant, StateOpened{.mark = part.mark}};
+  StateOpened opened{.mark = part.mark};
+  if (part.opened) opened.applied = {part.opened->applied().index, part.opened->applied().time};
+  return {part.grant, opened};
 }
 
 void RangeHolds::Answer(PartitionId partition, Part part) {
@@ -166,7 +168,7 @@ void RangeHolds::Answer(PartitionId partition, Part part) {
     return AnswerAlone(partition, hold.purpose, std::move(part));
   }
   claim->first_expiry = part.first_expiry;
-  claim->opened = std::move(part.opened);
+  claim->opened = part.opened;
   claim->mark = part.mark;
   shard_.locks.Renew(*claim);
   shard_.Reply(part.ticket, GrantOf(hold.purpose, part));
@@ -183,7 +185,7 @@ void RangeHolds::AnswerAlone(PartitionId partition, HoldPurpose purpose, Part pa
     ByteWriter name;
     name.Integers(context.self.value, context.incarnation.nonce, part.ticket.value);
     const uint64_t id = Hash64(name.bytes()) | 1U;
-    granted.reply = StateOpened{id};
+    std::get<StateOpened>(granted.reply).kept_as = id;
     shard_.cuts.KeepOfSnapshot(id, partition, std::move(part.opened));
   }
   shard_.gets.AnswerIfOwner(part.ticket, std::move(granted));

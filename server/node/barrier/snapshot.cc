@@ -10,8 +10,14 @@ namespace kvd::node {
 
 SnapshotPurpose::SnapshotPurpose(const ShardParts& shard, std::span<const RangeCheck> ranges,
                                  std::optional<uint32_t> max_rounds, Done done)
+    : SnapshotPurpose(shard, ranges, PartitionsOf(ranges, shard.context.topology->key_placement()),
+                      max_rounds, std::move(done)) {}
+
+SnapshotPurpose::SnapshotPurpose(const ShardParts& shard, std::span<const RangeCheck> ranges,
+                                 std::vector<PartitionId> partitions,
+                                 std::optional<uint32_t> max_rounds, Done done)
     : RangePurpose({.age = shard.locks.NewAge(), .purpose = HoldPurpose::kSnapshot}, ranges,
-                   PartitionsOf(ranges, shard.context.topology->key_placement())),
+                   std::move(partitions)),
       shard_(shard),
       max_rounds_(max_rounds),
       done_(std::move(done)) {}

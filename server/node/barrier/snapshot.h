@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <variant>
+#include <vector>
 
 #include "server/node/barrier/range_purpose.h"
 
@@ -34,6 +35,11 @@ class SnapshotPurpose : public RangePurpose {
   void OnFailed(Refusal refusal) override;
 
  protected:
+  // Locks only `partitions`. REQUIRES: the others have no key of the ranges.
+  SnapshotPurpose(const ShardParts& shard, std::span<const RangeCheck> ranges,
+                  std::vector<PartitionId> partitions, std::optional<uint32_t> max_rounds,
+                  Done done);
+
   [[nodiscard]] std::optional<uint64_t> id() const { return id_; }
 
  private:

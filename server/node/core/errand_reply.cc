@@ -24,7 +24,9 @@ struct GrantEncoder {
     return {.votes = std::move(mark.votes), .stamp = mark.fingerprint};
   }
   Held operator()(StateOpened opened) const {
-    return {.index = opened.mark.value_or(0), .snapshot = opened.kept_as.value_or(0)};
+    return {.index = opened.mark.value_or(opened.applied.index),
+            .time = opened.applied.time,
+            .snapshot = opened.kept_as.value_or(0)};
   }
   Held operator()(RangesDigested&& ranges) const { return {.digests = std::move(ranges.digests)}; }
   Held operator()(AppliedPosition applied) const {
@@ -43,7 +45,9 @@ LockGranted::Reply DecodeGrant(const Errand::Step& step, Held& held) {
   if (purpose == HoldPurpose::kCheck) return RangesDigested{std::move(held.digests)};
   if (purpose == HoldPurpose::kMoment) return AppliedPosition{held.index, held.time};
   if (std::get<RangeHold>(step).replicated_as) return StateOpened{.mark = held.index};
-  return held.snapshot != 0 ? StateOpened{held.snapshot} : StateOpened{};
+  StateOpened opened{.applied = {held.index, held.time}};
+  if (held.snapshot != 0) opened.kept_as = held.snapshot;
+  return opened;
 }
 
 struct ReplyEncoder {

@@ -51,6 +51,12 @@ struct MarkApplied {
   uint64_t fingerprint = 0;                 // See CutTokens::State::stamp.
 };
 
+// What an owner returns with the lock of an atomic watch: its last applied entry.
+struct AppliedPosition {
+  Index index = 0;
+  UnixMillis time = 0;
+};
+
 // What an owner returns with the lock of a snapshot.
 struct StateOpened {
   // If no Release follows, the owner already keeps the state, under this id.
@@ -58,17 +64,14 @@ struct StateOpened {
 
   // If the snapshot is replicated, the index of the SnapshotMark. It may not be committed yet.
   std::optional<Index> mark = {};
+
+  // Otherwise the last entry of the opened state. Owners tell it from Feature::kWatchSnapshots on.
+  AppliedPosition applied = {};
 };
 
 // What an owner returns with the lock of a range check.
 struct RangesDigested {
   std::vector<RangeDigest> digests = {};  // One for each range.
-};
-
-// What an owner returns with the lock of an atomic watch: its last applied entry.
-struct AppliedPosition {
-  Index index = 0;
-  UnixMillis time = 0;
 };
 
 // An owner has taken the lock of a read barrier. The request decides the type of `reply`.

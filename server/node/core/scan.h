@@ -56,6 +56,7 @@ struct ScanRequest {
   std::string snapshot_token = {};  // Of a snapshot of ranges.
   bool wants_stamp = false;
   bool atomic = false;
+  bool keeps_listed_keys = false;  // As in Scan. Only the Redis port sets it.
 };
 
 // The fields of kvd.v1.ReadPartsRequest, not validated yet.
@@ -85,8 +86,13 @@ struct Scan {
 
   // Set in the tries of an atomic page. The page is read once, and says whether it is atomic.
   bool wants_proof = false;
+  bool wants_bounds = false;  // Such a try also returns ScanPage::bounds.
 
   std::vector<Index> marks = {};  // As in the SnapshotToken, if the query names one.
+
+  // The readers of a count may list keys instead of counting them (partition/reads/count_read.h).
+  // If this is set, those keys stay in the page's entries, and are not added to its count.
+  bool keeps_listed_keys = false;
 
   friend bool operator==(const Scan&, const Scan&) = default;
 };

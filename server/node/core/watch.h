@@ -42,6 +42,8 @@ struct WatchRequest {
   bool strict = false;
   bool accepts_parts = false;
   bool atomic = false;
+  Duration interval = {};
+  bool snapshot_for_parts = false;
 };
 
 // What a watcher is sent next. The node sends no further update until Node::OnWatchSent(), except
@@ -60,6 +62,7 @@ struct WatchUpdate {
   // only the beginning of one: it has events, but no token, and the next update continues it.
   std::vector<std::pair<PartitionId, UnixMillis>> times = {};
   bool more = false;
+  std::string snapshot = {};  // As in kvd.v1.WatchResponse.
 
   std::optional<Refusal> end = {};  // If set, the watch is over, and the other fields are empty.
 };
@@ -80,6 +83,9 @@ struct WatchPoll {
 
   // A cursor of another history is refused with HISTORY_LOST. Otherwise it restarts.
   bool strict = false;
+
+  // An owner that has to read from its disk reads its state of this snapshot, if it has one.
+  std::optional<uint64_t> snapshot = {};
 
   friend bool operator==(const WatchPoll&, const WatchPoll&) = default;
 };

@@ -19,6 +19,7 @@ struct EventsJob {
   std::vector<WatchCursor> cursors;
   uint64_t max_bytes = 0;
   Instant deadline;
+  partition::KeptStates kept = {};
 };
 
 }  // namespace kvd::node

@@ -198,6 +198,7 @@ void ScanGatherer::OnResult(ScanResult result, std::span<const PartitionId> aske
     }
     gathering.applied.insert(gathering.applied.end(), result.applied.begin(), result.applied.end());
     gathering.is_atomic = gathering.is_atomic && page->is_atomic;
+    if (!page->bounds.empty()) gathering.order.bounds = std::move(page->bounds);  // Of a round.
     gathering.page.Merge(std::move(*page));
     --gathering.in_flight;
     GoOn(gathering);
@@ -236,6 +237,7 @@ void ScanGatherer::GoOn(Gathering& gathering) {
   if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();
   page.is_atomic = gathering.is_atomic;
+  if (scan.wants_bounds) page.bounds = bounds;
   bounds_.Learn(gathering.applied);
   recent_entries_ = std::max<uint64_t>(page.entries.size() + page.count, recent_entries_ * 7 / 8);
   if (IsAcceptedHere(ticket)) PrepareForClient(scan, *context_.topology, page);

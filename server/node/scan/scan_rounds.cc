@@ -27,7 +27,9 @@ bool ScanRounds::Offer(const ScanOrder& order) {
   waiting_.push_back(NewNumber());
   pages_.emplace(waiting_.back(), Page{order.ticket, std::move(query), order.deadline,
                                        order.deadline, std::move(found)});
-  pages_.at(waiting_.back()).wants_proof = order.scan.wants_proof;
+  Page& page = pages_.at(waiting_.back());
+  page.wants_proof = order.scan.wants_proof;
+  page.wants_bounds = order.scan.wants_bounds;
   first_due_ = std::min(first_due_, order.deadline);
   return true;
 }
@@ -78,7 +80,11 @@ void ScanRounds::ReadHere(std::vector<uint64_t> pages, Confirmation confirmed) {
 
   std::vector<NodeId> readers = {context_.self};
   for (const auto& [peer, its_commits] : *peers) readers.push_back(peer);
-  for (const uint64_t page : pages) pages_.at(page).awaited = readers;
+  for (const uint64_t number : pages) {
+    Page& page = pages_.at(number);
+    page.awaited = readers;
+    if (page.wants_bounds) page.bounds = asking_bounds_;
+  }
   Round round{pages, pages.size(), context_.topology->partitions(), *std::move(peers),
               std::exchange(asking_bounds_, {})};
   reader_.ReadOwn(BatchOf(round, std::move(confirmed.here)), std::move(confirmed.times));
@@ -148,6 +154,7 @@ void ScanRounds::Merge(NodeId reader, ForwardReply reply) {
   if (page.elsewhere) bounds_.Learn(*page.elsewhere);
   ScanPage whole = std::move(page.found).Build();
   whole.is_atomic = page.is_atomic;
+  whole.bounds = std::move(page.bounds);
   Finish(reply.id, std::move(whole));
 }
 

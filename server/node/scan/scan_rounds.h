@@ -94,7 +94,9 @@ class ScanRounds {
     std::vector<NodeId> awaited = {};
     bool waits_for_timeout = false;  // A page that gives up sooner says nothing about the peers.
     bool wants_proof = false;
-    bool is_atomic = true;  // All readers so far have proved their parts.
+    bool wants_bounds = false;
+    bool is_atomic = true;           // All readers so far have proved their parts.
+    std::vector<Index> bounds = {};  // Those of the round, if the page wants them.
     // The read indexes of the partitions that peers read, if the round has bounds.
     std::shared_ptr<const std::vector<Commit>> elsewhere = {};
   };

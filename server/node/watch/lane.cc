@@ -4,6 +4,7 @@
 #include <chrono>
 #include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "common/bytes.h"
@@ -23,8 +24,9 @@ LanePtr MakeLane(WatchPoll poll, WatchId only_for) {
   std::string cursors = partition::EncodeCursors(poll.cursors);
   std::string reigns = partition::EncodeReigns(poll.cursors);
   ByteWriter name;
-  name.Reserve(cursors.size() + reigns.size() + poll.query.key.size() + 32);
+  name.Reserve(cursors.size() + reigns.size() + poll.query.key.size() + 40);
   name.U64(only_for.value).U64(static_cast<uint64_t>(poll.wait.count()));
+  name.U64(poll.snapshot.value_or(0));
   for (const bool flag :
        {poll.query.is_prefix, poll.query.omit_values, poll.confirm, poll.catch_up, poll.strict}) {
     name.U8(flag ? 1 : 0);
@@ -68,7 +70,7 @@ bool IsBeyond(const Moment& moment, const WatchEvent& event) {
 }  // namespace
 
 std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
-                                std::vector<WatchCursor> cursors, uint32_t shards) {
+                                std::vector<WatchCursor> cursors, uint32_t shards, bool confirm) {
   std::map<uint32_t, std::vector<WatchCursor>> by_shard;
   for (WatchCursor& cursor : cursors) {
     by_shard[ShardOf(cursor.partition, shards)].push_back(std::move(cursor));
@@ -78,7 +80,7 @@ std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
   for (auto& [shard, of_shard] : by_shard) {
     lanes.push_back(MakeLane({.query = request.query,
                               .cursors = std::move(of_shard),
-                              .confirm = true,
+                              .confirm = confirm,
                               .catch_up = true,
                               .wait = std::min(request.progress, kLongestWait),
                               .strict = request.strict},
@@ -122,34 +124,45 @@ LanePtr Join(const Lane& one, const Lane& other) {
   return MakeLane(PollLike(one, std::move(cursors)), WatchId{});
 }
 
+bool HasReached(const Moment& moment, const WatchCursor& cursor) {
+  return IsAtItsIndex(cursor) && cursor.index >= moment.IndexOf(cursor.partition);
+}
+
+bool HasPassed(const Moment& moment, const WatchCursor& cursor) {
+  return cursor.newest() > moment.IndexOf(cursor.partition);
+}
+
 // Without the other cursors, events beyond the moment cannot fill every page. The poll waits a
 // little, or it would be repeated without a pause at an owner that has not applied so far.
 LanePtr Toward(const Moment& moment, const Lane& lane) {
   std::vector<WatchCursor> behind;
   for (const WatchCursor& cursor : lane.poll.cursors) {
-    if (cursor.index < moment.IndexOf(cursor.partition)) behind.push_back(cursor);
+    if (!HasReached(moment, cursor)) behind.push_back(cursor);
   }
   if (behind.empty()) return nullptr;
   WatchPoll poll = PollLike(lane, std::move(behind));
   poll.confirm = false;
   poll.wait = std::chrono::milliseconds(1);
+  if (moment.snapshot) poll.snapshot = moment.snapshot->id();
   return MakeLane(std::move(poll), WatchId{});
 }
 
-// An event from the disk may stand for earlier ones too. A cursor that is taken back needs the
-// reign of its index, which is known only if the reigns before and behind it are the same.
+// A cursor that has passed the moment can be taken back only if it got there by single changes. An
+// event from the disk may stand for earlier ones too, and keys that were read from a later state
+// lack those that were deleted in between. The cursor also needs the reign of the moment's index,
+// which is known only if the reigns before and behind it are the same.
 bool CanStopAt(const Moment& moment, const Lane& lane, const LaneStep& step) {
-  const auto can_stop = [&](const WatchCursor& cursor) {
-    return IsAtItsIndex(cursor) &&
-           (cursor.index <= moment.IndexOf(cursor.partition) ||
-            cursor.reign == CursorIn(lane.poll.cursors, cursor.partition).reign);
-  };
-  const auto passes = [&](const WatchEvent& event) {
-    return event.kind == WatchEvent::Kind::kRestart ||
-           (event.catching_up && IsBeyond(moment, event));
-  };
-  return std::ranges::all_of(step.served->poll.cursors, can_stop) &&
-         std::ranges::none_of(step.page->events, passes);
+  std::set<PartitionId> restarted;
+  for (const WatchEvent& event : step.page->events) {
+    if (event.kind == WatchEvent::Kind::kRestart) restarted.insert(event.partition);
+    if (event.catching_up && IsBeyond(moment, event)) return false;
+  }
+  return std::ranges::all_of(step.served->poll.cursors, [&](const WatchCursor& cursor) {
+    if (!HasPassed(moment, cursor)) return true;
+    const WatchCursor& before = CursorIn(lane.poll.cursors, cursor.partition);
+    return IsAtItsIndex(before) && IsAtItsIndex(cursor) && cursor.reign == before.reign &&
+           !restarted.contains(cursor.partition);
+  });
 }
 
 LaneStep StepOfWhole(const Lane& lane, const LaneStep& step, const Moment* stop) {
@@ -157,16 +170,18 @@ LaneStep StepOfWhole(const Lane& lane, const LaneStep& step, const Moment* stop)
   next.confirm = next.catch_up = false;
   for (const WatchCursor& moved : step.served->poll.cursors) {
     WatchCursor& cursor = CursorIn(next.cursors, moved.partition) = moved;
-    if (stop != nullptr && cursor.index >= stop->IndexOf(cursor.partition)) {
+    if (stop != nullptr && HasReached(*stop, cursor)) {
       cursor.index = stop->IndexOf(cursor.partition);
     } else {
       next.catch_up = step.page->behind;
     }
   }
+  const bool is_exact =
+      (stop != nullptr || step.is_exact) && std::ranges::all_of(next.cursors, IsAtItsIndex);
   LaneStep whole{.page = step.page,
                  .served = MakeLane(std::move(next), WatchId{}),
                  .left_out = nullptr,
-                 .is_exact = stop != nullptr || step.is_exact};
+                 .is_exact = is_exact};
   const auto is_beyond = [&](const WatchEvent& event) { return IsBeyond(*stop, event); };
   if (stop != nullptr && std::ranges::any_of(step.page->events, is_beyond)) {
     WatchPage page;

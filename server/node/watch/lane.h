@@ -46,15 +46,23 @@ struct LaneStep {
   bool is_exact = false;
 };
 
-// Divides the cursors of a watch that begins among `shards` shards.
+// Divides the cursors of a watch that begins among `shards` shards. `confirm` may be false if the
+// watcher already has every write that was acknowledged before it began.
 [[nodiscard]] std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
-                                              std::vector<WatchCursor> cursors, uint32_t shards);
+                                              std::vector<WatchCursor> cursors, uint32_t shards,
+                                              bool confirm);
 
 // REQUIRES: IsPageOf(lane.poll, page).
 [[nodiscard]] LaneStep StepOf(const Lane& lane, WatchPage page);
 
 // REQUIRES: both follow, and are of one watch and one shard.
 [[nodiscard]] LanePtr Join(const Lane& one, const Lane& other);
+
+// Whether the watcher knows the partition exactly as it was at `moment`, or at a later index.
+[[nodiscard]] bool HasReached(const Moment& moment, const WatchCursor& cursor);
+
+// Whether the watcher has been told of a state of the partition after `moment`.
+[[nodiscard]] bool HasPassed(const Moment& moment, const WatchCursor& cursor);
 
 // The part of `lane` that is behind `moment`, with a poll that does not wait; null if there is
 // none.

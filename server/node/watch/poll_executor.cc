@@ -193,18 +193,35 @@ bool PollExecutor::AwaitsIntent(Ticket ticket, PartitionId partition, Index conf
   return awaits;
 }
 
+// Returns the cursor with the index of the state that the disk is to serve it from, and adds that
+// state to `kept` if it is one of the poll's snapshot. If the snapshot is lost, the newest state
+// serves instead, and the watcher's node sees from the cursor that it needs another snapshot.
+WatchCursor PollExecutor::ForDisk(const WatchPoll& poll, WatchCursor cursor,
+                                  partition::KeptStates& kept) const {
+  const Index applied = router_.AppliedOf(cursor.partition);
+  Index view = applied;
+  auto state = poll.snapshot ? cuts_.FindOfSnapshot(*poll.snapshot, cursor.partition) : nullptr;
+  if (state && state->applied().index >= cursor.newest() && state->applied().index <= applied) {
+    view = state->applied().index;
+    kept.emplace(cursor.partition, std::move(state));
+  }
+  cursor.view = std::max(cursor.view, view);
+  Stamp(cursor, applied);
+  return cursor;
+}
+
 void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool may_wait) {
   const WatchPoll& poll = PollOf(ticket);
   WatchPage page;
   uint64_t bytes = 0;
   std::vector<WatchCursor> on_disk;
+  partition::KeptStates kept;
   const size_t first = FirstTurn(cursors);
   for (size_t turn = 0; turn < cursors.size(); ++turn) {
     WatchCursor& cursor = cursors[(first + turn) % cursors.size()];
     const Index applied = router_.AppliedOf(cursor.partition);
     if (!recent_.Covers(cursor, applied)) {
-      on_disk.emplace_back(cursor).view = std::max(cursor.view, applied);
-      Stamp(on_disk.back(), applied);
+      on_disk.push_back(ForDisk(poll, cursor, kept));
     } else if (!recent_.Read(poll, applied, cursor, page.events, bytes)) {
       page.behind = true;
     }
@@ -224,7 +241,7 @@ void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool m
   }
   const auto only = on_disk.size() == 1 ? std::optional(on_disk.front().partition) : std::nullopt;
   effects_.event_reads.push_back({ticket, poll.query, std::move(on_disk), poll.max_bytes - bytes,
-                                  router_.table().Find(ticket)->deadline});
+                                  router_.table().Find(ticket)->deadline, std::move(kept)});
   reading_.emplace(ticket, Reading{std::move(page), only});
 }
 

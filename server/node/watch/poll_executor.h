@@ -24,6 +24,7 @@
 #include "server/node/core/effects.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/locks/lock_table.h"
+#include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/watch/query_index.h"
@@ -34,13 +35,14 @@ namespace kvd::node {
 class PollExecutor final : public Executor {
  public:
   PollExecutor(const Context& context, Effects& effects, std::optional<Replicas>& replicas,
-               const Expiry& expiry, const LockTable& locks, RecentEvents& recent,
-               RequestRouter& router)
+               const Expiry& expiry, const LockTable& locks, const KeptCuts& cuts,
+               RecentEvents& recent, RequestRouter& router)
       : context_(context),
         effects_(effects),
         replicas_(replicas),
         expiry_(expiry),
         locks_(locks),
+        cuts_(cuts),
         recent_(recent),
         router_(router) {}
 
@@ -96,6 +98,8 @@ class PollExecutor final : public Executor {
   [[nodiscard]] bool TryServe(Confirming& poll);
   void Place(Ticket ticket, std::vector<WatchCursor> cursors);
   [[nodiscard]] bool AwaitsIntent(Ticket ticket, PartitionId partition, Index confirmed);
+  [[nodiscard]] WatchCursor ForDisk(const WatchPoll& poll, WatchCursor cursor,
+                                    partition::KeptStates& kept) const;
   void Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool may_wait);
   void Wait(Ticket ticket, std::vector<WatchCursor> cursors);
   void NoteChange(Ticket ticket, PartitionId partition, Index index);
@@ -108,6 +112,7 @@ class PollExecutor final : public Executor {
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   const Expiry& expiry_;
   const LockTable& locks_;
+  const KeptCuts& cuts_;
   RecentEvents& recent_;
   RequestRouter& router_;
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "server/node/core/counts.h"
+#include "server/node/watch/first_pages.h"
 #include "server/node/watch/poll_executor.h"
 #include "server/node/watch/recent_events.h"
 #include "server/node/watch/shared_moments.h"
@@ -38,6 +39,7 @@ struct WatchService {
   RecentEvents recent;
   PollExecutor polls;  // Serves as an owner.
   SharedMoments moments;
+  FirstPages first_pages;
   Watches clients;
 };
 

@@ -13,6 +13,13 @@ Watcher::Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint
   for (const LanePtr& lane : lanes) slots_.push_back({lane});
 }
 
+void Watcher::BeginBehind(std::shared_ptr<const WatchPage> state,
+                          const std::vector<LanePtr>& lanes) {
+  slots_.clear();
+  for (const LanePtr& lane : lanes) slots_.push_back({.lane = lane, .as_of = state->as_of});
+  if (!state->events.empty()) pages_.push_back(std::move(state));
+}
+
 std::optional<Watcher::Asked> Watcher::EndWait(const Lane& lane) {
   const auto ends = [&](LanePtr& asked) {
     return asked && (asked.get() == &lane || asked->name == lane.name) &&
@@ -29,11 +36,15 @@ void Watcher::Take(size_t place, const LaneStep& step) {
   KVD_CHECK(!slots_.at(place).asked, "a lane does not move while it waits for its poll");
   const WatchPage& page = *step.page;
   if (step.left_out) {
-    slots_.push_back(
-        {.lane = step.left_out, .is_exact = slots_[place].is_exact, .as_of = slots_[place].as_of});
+    const Slot& whole = slots_[place];
+    slots_.push_back({.lane = step.left_out,
+                      .is_exact = whole.is_exact,
+                      .is_placed = whole.is_placed,
+                      .as_of = whole.as_of});
   }
   TakePart(place, step);
   Slot& slot = slots_[place];
+  slot.is_placed = true;
   slot.owner = {page.node, page.shard};
   if (!page.behind) slot.as_of = std::max(slot.as_of, page.as_of);
   JoinSameOwner(place);

@@ -23,13 +23,18 @@ class Watcher {
     // on waiting while the second moves `lane`, because polls cannot be cancelled.
     LanePtr asked = nullptr;
     LanePtr asked_toward = nullptr;
-    bool is_exact = false;                   // As in LaneStep.
-    UnixMillis as_of = 0;                    // When the lane last had all events.
+    bool is_exact = false;   // As in LaneStep.
+    bool is_placed = false;  // Owners have found its cursors in their logs, and named their reigns.
+    UnixMillis as_of = 0;    // When the lane last had all events.
     std::pair<NodeId, uint32_t> owner = {};  // The node and shard that served it last; 0: none.
   };
 
   // `token_head`: from TokenHead().
   Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint32_t shards);
+
+  // Begins anew with `lanes`, and adds `state`, which has all keys up to their cursors, to the next
+  // update. REQUIRES: no lane was polled yet.
+  void BeginBehind(std::shared_ptr<const WatchPage> state, const std::vector<LanePtr>& lanes);
 
   [[nodiscard]] std::vector<Slot>& slots() { return slots_; }
   [[nodiscard]] const std::vector<Slot>& slots() const { return slots_; }

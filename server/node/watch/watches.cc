@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <variant>
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "common/features.h"
 #include "server/node/core/unaccepted_parts.h"
 #include "server/node/watch/watch_token.h"
 
@@ -49,14 +51,38 @@ void Watches::Open(WatchId id, const WatchRequest& request) {
   if (auto* refusal = std::get_if<Refusal>(&cursors)) return refuse(std::move(*refusal));
   if (auto refusal = RefuseOneMore(id)) return refuse(*std::move(refusal));
   const uint32_t shards = context_.shard.count;
-  Watcher watcher(FirstLanes(id, request, std::get<0>(std::move(cursors)), shards),
-                  TokenHead(request.query, *context_.topology), shards);
+  Watcher watcher(
+      FirstLanes(id, request, std::get<0>(std::move(cursors)), shards, /*confirm=*/true),
+      TokenHead(request.query, *context_.topology), shards);
   Watch& watch = watches_[id] = {std::move(watcher), request.progress, context_.now};
   watch.refuses_parts = !request.accepts_parts && !request.query.omit_values;
-  if (request.atomic) watch.aligner.emplace(moments_.last_number());
+  if (request.atomic) {
+    watch.aligner.emplace(moments_.last_number(), request.snapshot_for_parts);
+    watch.interval = request.interval;
+    watch.awaits_first_page =
+        first_pages_.Read(request, [this, id, request](std::optional<WatchPage> state) {
+          OnFirstPage(id, request, std::move(state));
+        });
+  }
   if (id >= kFirstPortWatch) ++port_watches_;
   SetTimer(id, watch, context_.now);
   MarkReady(id, watch);
+}
+
+// If the budget has no room for the page, the state is polled for like any other.
+void Watches::OnFirstPage(WatchId id, const WatchRequest& request, std::optional<WatchPage> state) {
+  Watch* watch = FindOpen(id);
+  if (watch == nullptr) return;
+  watch->awaits_first_page = false;
+  MarkReady(id, *watch);
+  if (!state || unread_ >= budget()) return;
+  const uint64_t bytes = state->bytes();
+  watch->unread += bytes;
+  unread_ += bytes;
+  const auto lanes = FirstLanes(id, request, std::exchange(state->cursors, {}),
+                                context_.shard.count, /*confirm=*/false);
+  watch->watcher->BeginBehind(std::make_shared<const WatchPage>(*std::move(state)), lanes);
+  watch->aligner->OnFirstPage();
 }
 
 void Watches::OnSent(WatchId id) {
@@ -89,6 +115,7 @@ void Watches::MarkReady(WatchId id, Watch& watch) {
 void Watches::End(WatchId id, Watch& watch, Refusal why) {
   KVD_CHECK(watch.watcher.has_value(), fmt::format("watch {} ends once", id.value));
   watch.watcher.reset();
+  watch.aligner.reset();  // Its target may keep a snapshot.
   effects_.updates.push_back({.id = id, .end = std::move(why)});
 }
 
@@ -119,7 +146,8 @@ void Watches::OnMoment(WatchId id, Watch& watch, const SharedMoments::Ended& end
   const uint64_t asked_after = *std::exchange(watch.asked_after, std::nullopt);
   const auto* moment = std::get_if<MomentPtr>(&ended.result);
   if (moment == nullptr) return End(id, watch, std::get<Refusal>(ended.result));
-  if (!watch.aligner->AimAt(*moment, *watch.watcher) && (*moment)->number > asked_after) {
+  if (!watch.aligner->AimAt(*moment, *watch.watcher, NeedOf(watch)) &&
+      (*moment)->number > asked_after && HasPassed(**moment, *watch.watcher)) {
     return End(
         id, watch,
         Busy(context_, "the watch is ahead of a partition's log; resume with the last token"));
@@ -150,7 +178,7 @@ void Watches::Settle() {
     Serve(id, *watch);
   }
   const auto is_open = [this](WatchId id) { return FindOpen(id) != nullptr; };
-  if (moments_.HasWork()) moments_.BeginDue(is_open);
+  if (moments_.HasWork()) moments_.Settle(is_open);
   polls_.SendQueued(PageBytes(), is_open);
   polls_.Trim();
 }
@@ -161,7 +189,7 @@ uint32_t Watches::PageBytes() const {
 
 // Takes the steps that are kept, and asks for the next ones before the update is sent.
 void Watches::Serve(WatchId id, Watch& watch) {
-  if (watch.is_sending) return;
+  if (watch.is_sending || watch.awaits_first_page) return;
   std::vector<Watcher::Slot>& slots = watch.watcher->slots();
   for (size_t place = 0; place < slots.size();) {
     if (watch.aligner && AwaitsMoment(id, watch)) break;
@@ -181,13 +209,19 @@ void Watches::Serve(WatchId id, Watch& watch) {
   if (watch.watcher->HasNews()) Send(id, watch);
 }
 
+Aligner::Need Watches::NeedOf(const Watch& watch) const {
+  return watch.aligner->Needs(*watch.watcher, context_.topology->Permits(Feature::kWatchSnapshots));
+}
+
 bool Watches::AwaitsMoment(WatchId id, Watch& watch) {
   if (watch.asked_after) return true;
-  const Watcher& watcher = *watch.watcher;
-  if (!watch.aligner->NeedsMoment(watcher)) return false;
-  if (watch.aligner->AimAt(moments_.Find(watcher.query()), watcher)) return false;
+  const Aligner::Need need = NeedOf(watch);
+  if (need == Aligner::Need::kNothing) return false;
+  const WatchQuery& query = watch.watcher->query();
+  if (watch.aligner->AimAt(moments_.Find(query, watch.interval), *watch.watcher, need))
+    return false;
   watch.asked_after = moments_.last_number();
-  moments_.Ask(watcher.query(), id);
+  moments_.Ask(query, watch.interval, need == Aligner::Need::kMomentWithSnapshot, id);
   return true;
 }
 
@@ -199,6 +233,7 @@ const LaneStep* Watches::FindOrAsk(WatchId id, const Watch& watch, Watcher::Slot
   LanePtr lane = target != nullptr ? Toward(*target, *slot.lane) : slot.lane;
   if (!lane) return nullptr;
   if (const LaneStep* step = polls_.Find(*lane)) return step;
+  if (target != nullptr) moments_.OnUsed(*target);
   polls_.Ask(lane, id);
   asked = std::move(lane);
   return nullptr;

@@ -24,6 +24,7 @@
 #include "server/node/requests/subrequests.h"
 #include "server/node/watch/aligner.h"
 #include "server/node/watch/coarse_time.h"
+#include "server/node/watch/first_pages.h"
 #include "server/node/watch/shared_moments.h"
 #include "server/node/watch/shared_polls.h"
 #include "server/node/watch/watcher.h"
@@ -36,11 +37,12 @@ class Watches {
   static constexpr Duration kRenewalsWait = std::chrono::seconds(1);  // In an atomic watch.
 
   Watches(const Context& context, Effects& effects, const Admission& admission,
-          Subrequests& subrequests, SharedMoments& moments)
+          Subrequests& subrequests, SharedMoments& moments, FirstPages& first_pages)
       : context_(context),
         effects_(effects),
         admission_(admission),
         moments_(moments),
+        first_pages_(first_pages),
         polls_(context, admission, subrequests,
                [this](const SharedPolls::Ended& ended) { OnPolled(ended); }) {}
 
@@ -72,7 +74,9 @@ class Watches {
     // Only of an atomic watch.
     std::optional<Aligner> aligner = {};
     std::optional<uint64_t> asked_after = {};  // It waits for a moment, and this one had begun.
-    bool is_renewed = false;                   // It is in `renewed_`.
+    Duration interval = {};                    // As in WatchRequest.
+    bool awaits_first_page = false;
+    bool is_renewed = false;  // It is in `renewed_`.
 
     void Take(size_t place, const LaneStep& step) {
       aligner ? aligner->Take(*watcher, place, step) : watcher->Take(place, step);
@@ -83,6 +87,7 @@ class Watches {
   [[nodiscard]] std::optional<Refusal> RefuseOneMore(WatchId id) const;
   [[nodiscard]] Watch* FindOpen(WatchId id);
   void MarkReady(WatchId id, Watch& watch);
+  void OnFirstPage(WatchId id, const WatchRequest& request, std::optional<WatchPage> state);
   void OnPolled(const SharedPolls::Ended& ended);
   void OnMoment(WatchId id, Watch& watch, const SharedMoments::Ended& ended);
   void Serve(WatchId id, Watch& watch);
@@ -96,6 +101,7 @@ class Watches {
   void EndUnread();
   void SetTimer(WatchId id, Watch& watch, Instant from);
 
+  [[nodiscard]] Aligner::Need NeedOf(const Watch& watch) const;
   [[nodiscard]] uint64_t budget() const { return admission_.limits().max_inflight_bytes / 4; }
   [[nodiscard]] uint32_t PageBytes() const;
 
@@ -103,6 +109,7 @@ class Watches {
   Effects& effects_;
   const Admission& admission_;
   SharedMoments& moments_;
+  FirstPages& first_pages_;
   SharedPolls polls_;
   LookupMap<WatchId, Watch> watches_;
   size_t port_watches_ = 0;     // How many of them are the Redis port's.

@@ -151,6 +151,10 @@ struct ScanPage {
   // From an owner that was given bounds: how far it has applied each of `partitions`.
   std::vector<Index> applied = {};
 
+  // Only for this node's own scans that ask for them: the bounds of all partitions, by their
+  // number.
+  std::vector<Index> bounds = {};
+
   // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -236,7 +237,7 @@ int TurnOf(const WatchCursor& cursor) {
 
 StatusOr<WatchPage> ReadEvents(const storage::Store& store, const storage::Log& log,
                                const WatchQuery& query, std::vector<WatchCursor> cursors,
-                               uint64_t max_bytes, const ScanPace& pace) {
+                               uint64_t max_bytes, const ScanPace& pace, const KeptStates& kept) {
   std::ranges::stable_sort(cursors, {}, TurnOf);
   EventPage page(query, max_bytes, pace);
   bool behind = false;
@@ -245,7 +246,12 @@ StatusOr<WatchPage> ReadEvents(const storage::Store& store, const storage::Log& 
       behind = true;
       break;
     }
-    KVD_ASSIGN_OR_RETURN(const auto snapshot, store.OpenSnapshot(cursor.partition));
+    std::shared_ptr<const storage::PartitionSnapshot> snapshot;
+    if (const auto found = kept.find(cursor.partition); found != kept.end()) {
+      snapshot = found->second;
+    } else {
+      KVD_ASSIGN_OR_RETURN(snapshot, store.OpenSnapshot(cursor.partition));
+    }
     KVD_ASSIGN_OR_RETURN(const bool is_done, CursorReader(*snapshot, log, cursor, page).Read());
     behind = behind || !is_done;
   }

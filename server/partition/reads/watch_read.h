@@ -23,11 +23,12 @@ namespace kvd::partition {
 
 // Returns the events behind `cursors`, and all cursors, moved and in no order. Cursors are served
 // in the given order, except that those that read keys come last. The page ends once it has
-// `max_bytes`, or `pace` is late. A cursor stays if the store is older than its newest().
+// `max_bytes`, or `pace` is late. A partition is read in its state in `kept`, or else in its newest
+// one. A cursor stays if that state is older than its newest().
 // REQUIRES: no cursor is in Phase::kNow.
 [[nodiscard]] StatusOr<WatchPage> ReadEvents(const storage::Store& store, const storage::Log& log,
                                              const WatchQuery& query,
                                              std::vector<WatchCursor> cursors, uint64_t max_bytes,
-                                             const ScanPace& pace);
+                                             const ScanPace& pace, const KeptStates& kept = {});
 
 }  // namespace kvd::partition

@@ -64,6 +64,7 @@ std::optional<std::vector<node::WatchCursor>> ReadCursors(const PollOrPage& mess
 
 std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
   constexpr uint32_t kLeastProgressMs = 100;
+  constexpr uint32_t kMostIntervalMs = 10'000;
   if (!pb::WatchRequest::From_IsValid(in.from())) {
     return UnknownToNode("from", "from is of a later version than this node");
   }
@@ -74,6 +75,9 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
   if (in.progress_ms() != 0 && in.progress_ms() < kLeastProgressMs) {
     return BadRequest("progress_ms", "progress_ms is below 100; give more, or 0 for a minute");
   }
+  if (in.interval_ms() > kMostIntervalMs) {
+    return BadRequest("interval_ms", "interval_ms is above 10000; give less, or 0 for no interval");
+  }
   node::WatchRequest request{
       .query = {.key = std::move(is_prefix ? *in.mutable_prefix() : *in.mutable_key()),
                 .is_prefix = is_prefix,
@@ -82,7 +86,9 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
       .resume = std::move(*in.mutable_resume()),
       .strict = in.strict(),
       .accepts_parts = in.accepts_parts(),
-      .atomic = in.atomic()};
+      .atomic = in.atomic(),
+      .interval = FromMilliseconds(in.interval_ms()),
+      .snapshot_for_parts = in.snapshot_for_parts()};
   if (in.progress_ms() != 0) request.progress = std::chrono::milliseconds(in.progress_ms());
   return request;
 }
@@ -104,6 +110,7 @@ void UpdateWriter::WriteNext(pb::WatchResponse& out) {
   out.set_cluster_id(update_.cluster_id.ToBytes());
   out.set_strict(update_.strict);
   out.set_atomic(update_.atomic);
+  out.set_snapshot(std::move(update_.snapshot));
   for (const auto& [partition, time] : update_.times)
     (*out.mutable_times_ms())[partition.value] = time;
 }
@@ -111,13 +118,15 @@ void UpdateWriter::WriteNext(pb::WatchResponse& out) {
 std::optional<node::WatchPoll> ReadWatch(const peer_pb::WatchPoll& in) {
   auto cursors = ReadCursors(in);
   if (!cursors) return std::nullopt;
-  return node::WatchPoll{.query = {in.key(), in.is_prefix(), in.omit_values()},
-                         .cursors = *std::move(cursors),
-                         .max_bytes = in.max_bytes(),
-                         .confirm = in.confirm(),
-                         .catch_up = in.catch_up(),
-                         .wait = FromMilliseconds(in.wait_ms()),
-                         .strict = in.strict()};
+  return node::WatchPoll{
+      .query = {in.key(), in.is_prefix(), in.omit_values()},
+      .cursors = *std::move(cursors),
+      .max_bytes = in.max_bytes(),
+      .confirm = in.confirm(),
+      .catch_up = in.catch_up(),
+      .wait = FromMilliseconds(in.wait_ms()),
+      .strict = in.strict(),
+      .snapshot = in.has_snapshot() ? std::optional(in.snapshot()) : std::nullopt};
 }
 
 void WriteWatch(const node::WatchPoll& in, peer_pb::WatchPoll& out) {
@@ -131,6 +140,7 @@ void WriteWatch(const node::WatchPoll& in, peer_pb::WatchPoll& out) {
   out.set_catch_up(in.catch_up);
   out.set_wait_ms(ToMilliseconds(in.wait));
   out.set_strict(in.strict);
+  if (in.snapshot) out.set_snapshot(*in.snapshot);
 }
 
 std::optional<node::WatchPage> ReadWatch(peer_pb::WatchPage& in) {

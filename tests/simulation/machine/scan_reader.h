@@ -39,7 +39,8 @@ namespace kvd::simulation {
   using Kind = partition::WatchEvent::Kind;
   const partition::ScanPace pace{.is_late = [&] { return around.world.random().Chance(100'000); },
                                  .min_steps = 2};
-  auto read = partition::ReadEvents(store, log, job.query, job.cursors, job.max_bytes, pace);
+  auto read =
+      partition::ReadEvents(store, log, job.query, job.cursors, job.max_bytes, pace, job.kept);
   if (!read.ok()) return read;
   std::erase_if(read->events, [&](const partition::WatchEvent& event) {
     return (around.sabotage == Sabotage::kLoseDeletions && event.kind == Kind::kDeleted) ||

@@ -14,7 +14,7 @@ kvd_test(node_test
           requests_test.cc routing_test.cc scan_test.cc shard_test.cc slow_log_test.cc
           snapshot_transfer_test.cc sweep_pace_test.cc system_changes_test.cc system_group_test.cc
           view_test.cc waiting_jobs_test.cc watch_test.cc atomic_watch_test.cc
-          atomic_pages_test.cc
+          atomic_pages_test.cc lagging_watch_test.cc
           world.cc writes_test.cc
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc

@@ -5,15 +5,15 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "server/node/watch/watch_token.h"
 #include "server/node/watch/watches.h"
+#include "tests/unit/server/node/atomic_mirror.h"
 #include "tests/unit/server/node/transactions/transacting.h"
 
 namespace kvd::node {
@@ -22,68 +22,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-
-// A client that keeps a map, and changes it only at the end of an update.
-class AtomicMirror {
- public:
-  AtomicMirror(World& world, NodeId node, WatchRequest request)
-      : world_(world), node_(node), id_{++last_id} {
-    request.atomic = true;
-    world_.at(node_).OnWatch(id_, request, world_.now());
-    world_.Settle();
-  }
-
-  // Reads for `time`. Returns the new states, each as the beginnings of its values by key.
-  std::vector<std::string> Read(Duration time = 200ms) {
-    for (const Instant until = world_.now() + time; world_.now() < until;) {
-      if (!ReadOnce()) world_.Pass(5ms);
-    }
-    return std::exchange(states, {});
-  }
-
-  bool ReadOnce() {
-    const std::vector<WatchUpdate> updates = world_.TakeUpdates(node_, id_);
-    for (const WatchUpdate& update : updates) Apply(update);
-    if (updates.empty() || end) return false;
-    world_.at(node_).OnWatchSent(id_, world_.now());
-    world_.Settle();
-    return true;
-  }
-
-  std::optional<WatchUpdate> last;  // Without `more`.
-  std::optional<Refusal> end;
-  std::map<PartitionId, UnixMillis> times;
-  std::vector<std::string> states;  // Since the last Read().
-  int parts = 0;
-
- private:
-  void Apply(const WatchUpdate& update) {
-    end = update.end;
-    for (const auto& page : update.pages) {
-      for (const WatchEvent& event : page->events) held_.push_back(event);
-    }
-    parts += update.more ? 1 : 0;
-    if (update.more || end) return;
-    EXPECT_TRUE(update.atomic && update.caught_up);
-    last = update;
-    for (const auto& [partition, time] : update.times) times[partition] = time;
-    if (held_.empty()) return;
-    for (const WatchEvent& event : std::exchange(held_, {})) {
-      values_.erase(event.key);
-      if (event.kind == WatchEvent::Kind::kPut)
-        values_[event.key] = event.value.view().substr(0, 2);
-    }
-    std::string& state = states.emplace_back();
-    for (const auto& [key, value] : values_) state += (state.empty() ? "" : " ") + value;
-  }
-
-  static inline uint64_t last_id = 1000;
-  World& world_;
-  NodeId node_;
-  WatchId id_;
-  std::vector<WatchEvent> held_;
-  std::map<std::string, std::string> values_;
-};
 
 class AtomicWatchTest : public Transacting {
  protected:
@@ -226,6 +164,8 @@ TEST_F(AtomicWatchTest, AWatchOfOneKeyHoldsOnlyItsPartition) {
 
 TEST_F(AtomicWatchTest, ARenewalWaitsForASecondAndBringsItsPartitionsTime) {
   AtomicMirror mirror = Follow();
+  ExpectWritten(SetBoth("0"));
+  (void)mirror.Read();
   const UnixMillis before = mirror.times.at(home_);
   const KeyWrite touch{.key = a_,
                        .action = KeyWrite::Action::kTouch,
@@ -258,6 +198,91 @@ TEST_F(AtomicWatchTest, AHoldThatKeepsFailingEndsTheWatch) {
   EXPECT_THAT(mirror.Read(6s), IsEmpty());
   ASSERT_TRUE(mirror.end);
   EXPECT_EQ(mirror.end->reason, Reason::kOverloaded) << mirror.end->message;
+}
+
+TEST_F(AtomicWatchTest, AnIntervalSpacesTheHoldsButDoesNotDelayTheFirstChange) {
+  AtomicMirror mirror = Follow({.query = {}, .interval = 1s});
+  ExpectWritten(SetBoth("1"));
+  EXPECT_THAT(mirror.Read(), ElementsAre("1 1"));
+  ExpectWritten(SetBoth("2"));
+  ExpectWritten(SetBoth("3"));
+  EXPECT_THAT(mirror.Read(500ms), IsEmpty());
+  EXPECT_THAT(mirror.Read(500ms), ElementsAre("3 3"));
+}
+
+TEST(AtomicWatchCrowdTest, BusyPrefixesTakeTurnsWithinOneBudgetOfHolds) {
+  constexpr uint32_t kPartitions = 256;
+  World world({.partitions = kPartitions});
+  std::vector<AtomicMirror> mirrors;
+  for (int i = 0; i < 20; ++i) {
+    mirrors.emplace_back(world, kN3, WatchRequest{.query = {fmt::format("{}/", i)}});
+  }
+  const Instant began = world.now();
+  for (int round = 0; round < 20; ++round) {
+    for (size_t i = 0; i < mirrors.size(); ++i) {
+      (void)world.InTime(world.Put(kN3, fmt::format("{}/key", i), std::to_string(round)));
+      mirrors[i].ReadOnce();
+    }
+    world.Pass(SharedMoments::kHoldEvery);
+  }
+  size_t states = 0;
+  for (const AtomicMirror& mirror : mirrors) {
+    EXPECT_THAT(mirror.states, ::testing::Not(IsEmpty()));
+    states += mirror.states.size();
+  }
+  const auto allowed = (world.now() - began) / (SharedMoments::kPausePerPartition * kPartitions);
+  EXPECT_LE(states,
+            static_cast<size_t>(allowed) + SharedMoments::kMaxBatchPartitions / kPartitions);
+  for (AtomicMirror& mirror : mirrors) EXPECT_EQ(mirror.Read(2s).back(), "19");
+}
+
+TEST_F(AtomicWatchTest, AStuckHoldDoesNotStopTheWatchesOfOtherPrefixes) {
+  AtomicMirror stuck = Follow();
+  AtomicMirror other = Follow({.query = {"other/"}});
+  CommitUnfinished("1");
+  ExpectWritten(world_.Put(kN3, "other/key", "2"));
+  EXPECT_THAT(other.Read(SharedMoments::kBatchWithin * 2), ElementsAre("2"));
+  EXPECT_THAT(stuck.Read(), IsEmpty());
+}
+
+TEST_F(AtomicWatchTest, ASmallPrefixOpensWithoutAHoldAndItsTokenResumesBehindThatState) {
+  NoteHolds();
+  AtomicMirror mirror(world_, kN3, {});
+  EXPECT_THAT(mirror.Read(), ElementsAre("0 0"));
+  EXPECT_THAT(holds_, IsEmpty());
+  EXPECT_TRUE(mirror.times.contains(home_));
+  const WatchRequest again{.query = {}, .resume = mirror.last->token};
+  const auto cursors = std::get<0>(FirstCursors(again, world_.topology()));
+  for (const WatchCursor& cursor : cursors) EXPECT_NE(cursor.reign, partition::Reign{});
+
+  ExpectWritten(world_.Put(kN3, a_, "1"));
+  AtomicMirror resumed(world_, kN1, again);
+  EXPECT_THAT(resumed.Read(), ElementsAre("1"));
+  EXPECT_EQ(resumed.events, 1U);
+}
+
+TEST_F(AtomicWatchTest, AWriteWhileAWatchOpensIsReportedOnce) {
+  world_.SetDistance(5ms);
+  int value = 0;
+  for (Duration delay = 0ms; delay < 60ms; delay += 4ms) {
+    AtomicMirror mirror(world_, kN3, {});
+    world_.Pass(delay);
+    ExpectWritten(SetBoth(fmt::format("{:02}", ++value)));
+    const std::vector<std::string> states = mirror.Read(1s);
+    ASSERT_THAT(states, ::testing::Not(IsEmpty()));
+    EXPECT_EQ(states.back(), fmt::format("{0:02} {0:02}", value));
+    for (const std::string& state : states) {
+      EXPECT_EQ(state.substr(0, state.find(' ')), state.substr(state.find(' ') + 1));
+    }
+    EXPECT_LE(mirror.events, 4U);
+  }
+}
+
+TEST_F(AtomicWatchTest, APrefixBeyondOnePageOpensWithAllItsKeys) {
+  for (uint32_t i = 0; i <= FirstPages::kMaxKeys; ++i) {
+    ExpectWritten(world_.Put(kN3, fmt::format("many/{}", i), ""));
+  }
+  EXPECT_EQ(Follow({.query = {"many/"}}).events, FirstPages::kMaxKeys + 1);
 }
 
 class AtomicWatchOfDiskTest : public AtomicWatchTest {

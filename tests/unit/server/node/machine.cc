@@ -79,7 +79,7 @@ bool Machine::WorkStore() {
   for (const EventsJob& job : std::exchange(event_reads_, {})) {
     done.emplace_back(driver::EventsResult{
         job.ticket,
-        partition::ReadEvents(*store, *log, job.query, job.cursors, job.max_bytes, {})});
+        partition::ReadEvents(*store, *log, job.query, job.cursors, job.max_bytes, {}, job.kept)});
   }
   for (const partition::SweepJob& job : jobs.sweeps) done.emplace_back(worker->Sweep(job));
   Deliver(std::move(done));

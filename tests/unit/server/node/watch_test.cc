@@ -112,7 +112,7 @@ class WatchTest : public ::testing::Test {
   std::string TokenAt(const topology::Topology& cluster, Index index, partition::Reign reign = {}) {
     const WatchCursor cursor{
         .partition = world_.PartitionOfKey("{t}"), .index = index, .reign = reign};
-    const LanePtr lane = FirstLanes({}, {}, {cursor}, 1).front();
+    const LanePtr lane = FirstLanes({}, {}, {cursor}, 1, /*confirm=*/true).front();
     return MakeToken(TokenHead({"{t}"}, cluster), std::array{lane.get()});
   }
 

@@ -21,7 +21,7 @@ std::vector<node::WatchCursor> SomeCursors() {
 
 TEST(ConvertWatchTest, APollAndItsPageArriveAsTheyWereSent) {
   const node::WatchPoll poll{{"a", true, true},       SomeCursors(), 1000, true, true,
-                             std::chrono::seconds(3), true};
+                             std::chrono::seconds(3), true,          7};
   peer_pb::WatchPoll sent_poll;
   WriteWatch(poll, sent_poll);
   EXPECT_EQ(ReadWatch(sent_poll), poll);
@@ -67,6 +67,14 @@ TEST(ConvertWatchTest, ARequestWithAPrefixAndAKeyOrTooShortAnIntervalIsRefused) 
   pb::WatchRequest hasty;
   hasty.set_progress_ms(99);
   EXPECT_EQ(std::get<Refusal>(WatchFromProto(hasty)).metadata.at("field"), "progress_ms");
+}
+
+TEST(ConvertWatchTest, TheIntervalOfAnAtomicWatchIsAtMostTenSeconds) {
+  pb::WatchRequest request;
+  request.set_interval_ms(10'000);
+  EXPECT_EQ(std::get<0>(WatchFromProto(request)).interval, std::chrono::seconds(10));
+  request.set_interval_ms(10'001);
+  EXPECT_EQ(std::get<Refusal>(WatchFromProto(request)).metadata.at("field"), "interval_ms");
 }
 
 TEST(ConvertWatchTest, ALargeUpdateIsSplitAndOnlyItsLastResponseHasTheToken) {
