@@ -43,9 +43,14 @@ std::string WholeUpdates::Judge(const Moments& moments, bool is_in_one_partition
     const Shown& shown = shown_[i];
     const Truth::Step first = std::max(last, shown.earliest);
     const std::vector<Truth::Step> steps = moments.Between(first, shown.latest);
+    // The first state may be read without a lock, and then overlooks an intent that was aborted.
+    const auto is_settled = [&](Truth::Step step) {
+      return i == 0 ? !moments.HasUnfinishedWrite(step, shown.sight.range)
+                    : moments.IsSettled(step, shown.sight.range);
+    };
     const auto moment = std::ranges::find_if(steps, [&](Truth::Step step) {
       return moments.Fits(step, shown.sight, Moments::ExpiredAfter(last)) &&
-             (is_in_one_partition || moments.IsSettled(step, shown.sight.range));
+             (is_in_one_partition || is_settled(step));
     });
     if (moment == steps.end()) {
       return fmt::format("state {} is what the keys were at no step from {} to {}", i, first,
