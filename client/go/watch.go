@@ -86,7 +86,7 @@ type Event struct {
 	Kind EventKind
 	Entry
 	Partition  uint32
-	CatchingUp bool   // It is from the stored state, so earlier changes of the key may be left out.
+	CatchingUp bool   // It is from the stored state or merged, so earlier changes may be left out.
 	End        string // Only for EventRestart. Exclusive. Empty: no bound.
 	Renewal    bool   // The put has changed only the expiry time. False also if that is not known.
 }
@@ -100,7 +100,8 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Upda
 }
 
 // AtomicWatch is like [Client.Watch], but each update ends at a state that the keys have had. The
-// events of a transaction are never in two updates.
+// events of a transaction are never in two updates. Unless the watch is Strict, an update of more
+// than 4 MiB may have only the last event of a key.
 func (c *Client) AtomicWatch(ctx context.Context, options WatchOptions) iter.Seq2[Update, error] {
 	return c.watch(ctx, options, true)
 }
@@ -114,7 +115,7 @@ func (c *Client) watch(ctx context.Context, options WatchOptions,
 			yield(Update{}, op.failed(invalid("watch a prefix or a key, not both")))
 			return
 		}
-		w := newWatcher(c, options.request(isAtomic), func(err error) {
+		w := newWatcher(c, options.request(isAtomic), isAtomic && !options.Strict, func(err error) {
 			if options.OnOutage != nil && c.interrupted(ctx) == nil {
 				options.OnOutage(op.failed(err))
 			}

@@ -29,6 +29,7 @@ type watcher struct {
 	pool     *pool
 	request  *pb.WatchRequest
 	onOutage func(error)
+	merges   bool // A large update keeps only the last event of each key.
 
 	stopLearning func()
 
@@ -41,8 +42,8 @@ type watcher struct {
 	silence, pause time.Duration
 }
 
-func newWatcher(c *Client, request *pb.WatchRequest, onOutage func(error)) *watcher {
-	w := &watcher{client: c, request: request, onOutage: onOutage,
+func newWatcher(c *Client, request *pb.WatchRequest, merges bool, onOutage func(error)) *watcher {
+	w := &watcher{client: c, request: request, merges: merges, onOutage: onOutage,
 		silence: leastSilence, pause: firstWatchPause}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,18 +148,23 @@ func (w *watcher) receive(ctx context.Context) (update Update, err error) {
 	if w.stream == nil {
 		err = w.call(ctx)
 	}
+	var open openUpdate
 	for err == nil {
 		response := &pb.WatchResponse{}
 		if err = w.stream.RecvMsg(response); err != nil {
 			break
 		}
 		for _, event := range response.Events {
-			update.Events = append(update.Events, newEvent(event))
+			open.add(newEvent(event))
 		}
 		if !response.More {
+			update.Events = open.events
 			update.Resume, update.CaughtUp = response.Resume, response.CaughtUp
 			update.AsOf, update.Times = unixTime(response.AsOfMs), newTimes(response.TimesMs)
 			return update, nil
+		}
+		if w.merges {
+			open.mergeIfLarge()
 		}
 		watchdog.Reset(w.silence)
 	}

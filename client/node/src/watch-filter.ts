@@ -114,6 +114,10 @@ export class WatchFilter {
     }
   }
 
+  get isStrict(): boolean {
+    return this.options.strict;
+  }
+
   /** Changes `update` to what the program gets, or throws HISTORY_LOST. */
   apply(update: WatchUpdate): WatchUpdate {
     const { strict, restarts } = this.options;

@@ -8,6 +8,7 @@ import { KvdError, RefusedError, TimeoutError, refusedWith } from "./errors";
 import * as pb from "./generated/kvd/v1/kv";
 import { CALL, EMPTY, checkFunction, checkOptions, toBound, toBytes, toFlag, toKey } from "./input";
 import type { Nodes } from "./nodes";
+import { OpenUpdate } from "./open-update";
 import { markParts } from "./operations";
 import { brokenOff, fromCall } from "./status";
 import type { Bytes } from "./types";
@@ -32,7 +33,10 @@ export interface WatchOptions {
    * of names, and then fails with HISTORY_LOST.
    */
   restarts?: boolean | undefined;
-  /** Each update ends at a state that the keys have had, so no transaction is in two of them. */
+  /**
+   * Each update ends at a state that the keys have had, so no transaction is in two of them.
+   * Without `strict`, an update of more than 4 MiB may have only the last event of a key.
+   */
   atomic?: boolean | undefined;
   /** Milliseconds of an outage after which `onOutage` is called, and called again. */
   timeout?: number | undefined;
@@ -53,7 +57,7 @@ export interface WatchEvent {
   version: bigint;
   expiresAt: Date | undefined;
   partition: number;
-  /** The event comes from the stored state, so earlier changes of the key may be left out. */
+  /** The event is from the stored state or is merged, so earlier changes may be left out. */
   catchingUp: boolean;
   /** Only for "restart". Exclusive; empty: no bound. */
   end: Buffer;
@@ -119,6 +123,8 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     strict: toFlag("sameHistory", options.sameHistory) ?? false,
     atomic: toFlag("atomic", options.atomic) ?? false,
     acceptsParts: true,
+    intervalMs: 0,
+    snapshotForParts: false,
   };
 }
 
@@ -213,7 +219,7 @@ class Session {
       stream.cancel();
     });
     try {
-      for (let events: WatchEvent[] = []; ;) {
+      for (let update = new OpenUpdate(); ;) {
         const next = await this.budget
           .atMost(this.#mostSilence)
           .race(responses.next().catch(failed));
@@ -224,12 +230,15 @@ class Session {
         if (!this.nodes.guard.isCurrent(connection)) {
           return brokenOff(connection.address, "the client has followed to another cluster");
         }
-        for (const event of next.value.events) events.push(toEvent(event, this.request));
-        if (next.value.more) continue;
+        for (const event of next.value.events) update.add(toEvent(event, this.request));
+        if (next.value.more) {
+          if (this.request.atomic && !this.filter.isStrict) update.mergeIfLarge();
+          continue;
+        }
         const { resume, caughtUp } = next.value;
         this.#onUpdate(resume, caughtUp || now() - calledAt >= STEADY_AFTER);
-        yield this.filter.apply(toUpdate(events, next.value));
-        events = [];
+        yield this.filter.apply(toUpdate(update.events, next.value));
+        update = new OpenUpdate();
       }
     } finally {
       stream.cancel();

@@ -97,6 +97,8 @@ const (
 	Incident_KIND_NO_INODES        Incident_Kind = 5 // The file system of its data can hardly create files.
 	// A process at the peer address `detail` asks to join under the name of the member `node`.
 	Incident_KIND_DUPLICATE_NAME Incident_Kind = 6
+	// The node drops idle snapshots, because the memory for snapshots is used up.
+	Incident_KIND_SNAPSHOT_LIMIT Incident_Kind = 7
 )
 
 // Enum value maps for Incident_Kind.
@@ -109,6 +111,7 @@ var (
 		4: "KIND_CONNECTION_LIMIT",
 		5: "KIND_NO_INODES",
 		6: "KIND_DUPLICATE_NAME",
+		7: "KIND_SNAPSHOT_LIMIT",
 	}
 	Incident_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":      0,
@@ -118,6 +121,7 @@ var (
 		"KIND_CONNECTION_LIMIT": 4,
 		"KIND_NO_INODES":        5,
 		"KIND_DUPLICATE_NAME":   6,
+		"KIND_SNAPSHOT_LIMIT":   7,
 	}
 )
 
@@ -1929,7 +1933,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\x12$\n" +
 	"\x0ecatch_up_bytes\x18\x1e \x01(\x04R\fcatchUpBytes\x128\n" +
 	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\x124\n" +
-	"\tincidents\x18\" \x03(\v2\x16.kvd.goclient.IncidentR\tincidents\"\xf6\x02\n" +
+	"\tincidents\x18\" \x03(\v2\x16.kvd.goclient.IncidentR\tincidents\"\x8f\x03\n" +
 	"\bIncident\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.kvd.goclient.Incident.KindR\x04kind\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -1938,7 +1942,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\ffirst_ms_ago\x18\x05 \x01(\x04R\n" +
 	"firstMsAgo\x12\x1e\n" +
 	"\vlast_ms_ago\x18\x06 \x01(\x04R\tlastMsAgo\x12\x18\n" +
-	"\aongoing\x18\a \x01(\bR\aongoing\"\x9a\x01\n" +
+	"\aongoing\x18\a \x01(\bR\aongoing\"\xb3\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -1948,7 +1952,8 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x10KIND_BROKEN_LINK\x10\x03\x12\x19\n" +
 	"\x15KIND_CONNECTION_LIMIT\x10\x04\x12\x12\n" +
 	"\x0eKIND_NO_INODES\x10\x05\x12\x17\n" +
-	"\x13KIND_DUPLICATE_NAME\x10\x06\"\xb5\x01\n" +
+	"\x13KIND_DUPLICATE_NAME\x10\x06\x12\x17\n" +
+	"\x13KIND_SNAPSHOT_LIMIT\x10\a\"\xb5\x01\n" +
 	"\x05Locks\x12\x18\n" +
 	"\aintents\x18\x01 \x01(\rR\aintents\x12\x18\n" +
 	"\awaiters\x18\x02 \x01(\rR\awaiters\x12\x1b\n" +

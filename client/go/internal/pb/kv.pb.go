@@ -3106,9 +3106,15 @@ type WatchRequest struct {
 	AcceptsParts bool `protobuf:"varint,8,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"`
 	// End a response only at a state that the watched keys have had, each later than the one before.
 	// The events of a transaction are then never in two responses.
-	Atomic        bool `protobuf:"varint,9,opt,name=atomic,proto3" json:"atomic,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Atomic bool `protobuf:"varint,9,opt,name=atomic,proto3" json:"atomic,omitempty"`
+	// Only with `atomic`: the node looks for a new state at most this often, which saves work for a
+	// watcher that needs no fresher one. 0: as often as the node allows. At most 10,000.
+	IntervalMs uint32 `protobuf:"varint,10,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
+	// Only with `atomic`: the watcher wants WatchResponse.snapshot. Nodes ignore this below feature
+	// level 11.
+	SnapshotForParts bool `protobuf:"varint,11,opt,name=snapshot_for_parts,json=snapshotForParts,proto3" json:"snapshot_for_parts,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *WatchRequest) Reset() {
@@ -3204,6 +3210,20 @@ func (x *WatchRequest) GetAtomic() bool {
 	return false
 }
 
+func (x *WatchRequest) GetIntervalMs() uint32 {
+	if x != nil {
+		return x.IntervalMs
+	}
+	return 0
+}
+
+func (x *WatchRequest) GetSnapshotForParts() bool {
+	if x != nil {
+		return x.SnapshotForParts
+	}
+	return false
+}
+
 type WatchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Events []*WatchResponse_Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -3228,7 +3248,11 @@ type WatchResponse struct {
 	// Only if it is: the Unix time that each partition's log had in this state, by partition. A key
 	// whose `expires_at_ms` is not after its partition's time is absent from the state, although its
 	// KIND_EXPIRED may come later. A partition that is left out has the time that was last sent.
-	TimesMs       map[uint32]uint64 `protobuf:"bytes,9,rep,name=times_ms,json=timesMs,proto3" json:"times_ms,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	TimesMs map[uint32]uint64 `protobuf:"bytes,9,rep,name=times_ms,json=timesMs,proto3" json:"times_ms,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Set if the request has `snapshot_for_parts`, and an event since the last `resume` has parts. It
+	// is the token of a snapshot of the watched keys in this state, from which ReadParts can read.
+	// The snapshot ends a minute after its last use. Do not release it, because watchers share it.
+	Snapshot      []byte `protobuf:"bytes,10,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3322,6 +3346,13 @@ func (x *WatchResponse) GetAtomic() bool {
 func (x *WatchResponse) GetTimesMs() map[uint32]uint64 {
 	if x != nil {
 		return x.TimesMs
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
 	}
 	return nil
 }
@@ -4882,7 +4913,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"totalParts\x12\x1f\n" +
 	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
 	"totalBytes\x12\x12\n" +
-	"\x04next\x18\x06 \x01(\fR\x04next\"\xd8\x02\n" +
+	"\x04next\x18\x06 \x01(\fR\x04next\"\xa7\x03\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x123\n" +
 	"\x04from\x18\x02 \x01(\x0e2\x1f.kvd.goclient.WatchRequest.FromR\x04from\x12\x16\n" +
@@ -4894,12 +4925,16 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"progressMs\x12\x16\n" +
 	"\x06strict\x18\a \x01(\bR\x06strict\x12#\n" +
 	"\raccepts_parts\x18\b \x01(\bR\facceptsParts\x12\x16\n" +
-	"\x06atomic\x18\t \x01(\bR\x06atomic\":\n" +
+	"\x06atomic\x18\t \x01(\bR\x06atomic\x12\x1f\n" +
+	"\vinterval_ms\x18\n" +
+	" \x01(\rR\n" +
+	"intervalMs\x12,\n" +
+	"\x12snapshot_for_parts\x18\v \x01(\bR\x10snapshotForParts\":\n" +
 	"\x04From\x12\x14\n" +
 	"\x10FROM_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"FROM_STATE\x10\x01\x12\f\n" +
-	"\bFROM_NOW\x10\x02\"\xaa\x06\n" +
+	"\bFROM_NOW\x10\x02\"\xc6\x06\n" +
 	"\rWatchResponse\x129\n" +
 	"\x06events\x18\x01 \x03(\v2!.kvd.goclient.WatchResponse.EventR\x06events\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x16\n" +
@@ -4910,7 +4945,9 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"cluster_id\x18\x06 \x01(\fR\tclusterId\x12\x16\n" +
 	"\x06strict\x18\a \x01(\bR\x06strict\x12\x16\n" +
 	"\x06atomic\x18\b \x01(\bR\x06atomic\x12C\n" +
-	"\btimes_ms\x18\t \x03(\v2(.kvd.goclient.WatchResponse.TimesMsEntryR\atimesMs\x1a\xaa\x03\n" +
+	"\btimes_ms\x18\t \x03(\v2(.kvd.goclient.WatchResponse.TimesMsEntryR\atimesMs\x12\x1a\n" +
+	"\bsnapshot\x18\n" +
+	" \x01(\fR\bsnapshot\x1a\xaa\x03\n" +
 	"\x05Event\x12:\n" +
 	"\x04kind\x18\x01 \x01(\x0e2&.kvd.goclient.WatchResponse.Event.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +

@@ -59,7 +59,7 @@ class Event:
     """The key's expiry time in Unix time. None: it does not expire."""
     partition: int
     catching_up: bool
-    """The event was read from the stored state, so earlier changes of the key may be left out."""
+    """The event is from the stored state or is merged, so earlier changes may be left out."""
     end: bytes
     """Only for "restart". Exclusive; empty: no bound."""
     has_parts: bool = False

@@ -17,6 +17,7 @@ from .callbacks import log
 from .caller import Caller
 from .large import LargeEvent, large_value
 from .nodes import Connection, Nodes, NoGreetingError
+from .open_update import OpenUpdate
 from .retry import jitter
 from .runtime import CallError, DisconnectedError, Stream, now
 from .status import translate
@@ -62,15 +63,16 @@ class _Call:
     """One `Watch` call at one node."""
 
     def __init__(
-        self, nodes: Nodes, connection: Connection, stream: Stream, has_values: bool
+        self, nodes: Nodes, connection: Connection, stream: Stream, has_values: bool, merges: bool
     ) -> None:
         self.nodes = nodes
         self.connection = connection
         self.stream = stream
         self.began = now()
         self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
-        self._events: list[Event] = []
+        self._update = OpenUpdate()
         self._has_values = has_values
+        self._merges = merges
 
     async def read(self, seconds: float) -> Update | None:
         began = now()
@@ -83,12 +85,14 @@ class _Call:
         self.silence = 0
         try:
             response = pb.WatchResponse.FromString(message)
-            self._events += [_event_of(event, self._has_values) for event in response.events]
+            self._update.add([_event_of(event, self._has_values) for event in response.events])
         except DecodeError, KeyError:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
+            if self._merges:
+                self._update.merge_if_large()
             return None
-        events, self._events = self._events, []
+        events, self._update = self._update.events, OpenUpdate()
         times = {partition: ms / 1000 for partition, ms in response.times_ms.items()}
         return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000, times)
 
@@ -96,10 +100,13 @@ class _Call:
 class Session:
     """For one reader. Any thread may `close` it."""
 
-    def __init__(self, caller: Caller, request: pb.WatchRequest, timeout: float) -> None:
+    def __init__(
+        self, caller: Caller, request: pb.WatchRequest, timeout: float, *, strict: bool = False
+    ) -> None:
         self.closed = caller.runtime.signal()
         self._caller = caller
         self._request = request
+        self._merges = request.atomic and not strict
         # A message keeps the memory of every value that it had.
         self._resume = node_token(request.resume)
         self._timeout = timeout
@@ -195,7 +202,7 @@ class Session:
                 return self._passed_over.add(connection.address)
             error = refusal or UnreachableError(f"no endpoint answered: {connection.address} {why}")
         else:
-            call = _Call(nodes, connection, stream, has_values=not self._request.omit_values)
+            call = _Call(nodes, connection, stream, not self._request.omit_values, self._merges)
             self._calls.append(call)
             return self._caller.watch_discovery.add(call)
         self._on_failure(error, connection.address, silence=0)
@@ -247,7 +254,8 @@ class BaseWatch:
         strict: bool,
         restarts: bool,
     ) -> None:
-        self._session = Session(caller, request, min(caller.settings.timeout, _REPORT_WITHIN))
+        timeout = min(caller.settings.timeout, _REPORT_WITHIN)
+        self._session = Session(caller, request, timeout, strict=strict)
         self._filter = WatchFilter(request, strict=strict, restarts=restarts)
         self._refusal: RefusedError | None = None  # The filter's error, which ends the watch.
         self._on_outage = on_outage or log_error

@@ -253,6 +253,7 @@ class Incident(_message.Message):
         KIND_CONNECTION_LIMIT: _ClassVar[Incident.Kind]
         KIND_NO_INODES: _ClassVar[Incident.Kind]
         KIND_DUPLICATE_NAME: _ClassVar[Incident.Kind]
+        KIND_SNAPSHOT_LIMIT: _ClassVar[Incident.Kind]
     KIND_UNSPECIFIED: Incident.Kind
     KIND_CRASH: Incident.Kind
     KIND_PAUSE: Incident.Kind
@@ -260,6 +261,7 @@ class Incident(_message.Message):
     KIND_CONNECTION_LIMIT: Incident.Kind
     KIND_NO_INODES: Incident.Kind
     KIND_DUPLICATE_NAME: Incident.Kind
+    KIND_SNAPSHOT_LIMIT: Incident.Kind
     KIND_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
     DETAIL_FIELD_NUMBER: _ClassVar[int]

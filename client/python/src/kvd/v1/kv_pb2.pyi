@@ -553,7 +553,7 @@ class ReadPartsResponse(_message.Message):
     def __init__(self, entry: _Optional[_Union[ScanResponse.Entry, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., is_difference: _Optional[bool] = ..., total_parts: _Optional[int] = ..., total_bytes: _Optional[int] = ..., next: _Optional[bytes] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ("prefix", "resume", "key", "omit_values", "progress_ms", "strict", "accepts_parts", "atomic")
+    __slots__ = ("prefix", "resume", "key", "omit_values", "progress_ms", "strict", "accepts_parts", "atomic", "interval_ms", "snapshot_for_parts")
     class From(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         FROM_UNSPECIFIED: _ClassVar[WatchRequest.From]
@@ -571,6 +571,8 @@ class WatchRequest(_message.Message):
     STRICT_FIELD_NUMBER: _ClassVar[int]
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ATOMIC_FIELD_NUMBER: _ClassVar[int]
+    INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_FOR_PARTS_FIELD_NUMBER: _ClassVar[int]
     prefix: bytes
     resume: bytes
     key: bytes
@@ -579,10 +581,12 @@ class WatchRequest(_message.Message):
     strict: bool
     accepts_parts: bool
     atomic: bool
-    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: _Optional[bool] = ..., progress_ms: _Optional[int] = ..., strict: _Optional[bool] = ..., accepts_parts: _Optional[bool] = ..., atomic: _Optional[bool] = ..., **kwargs) -> None: ...
+    interval_ms: int
+    snapshot_for_parts: bool
+    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: _Optional[bool] = ..., progress_ms: _Optional[int] = ..., strict: _Optional[bool] = ..., accepts_parts: _Optional[bool] = ..., atomic: _Optional[bool] = ..., interval_ms: _Optional[int] = ..., snapshot_for_parts: _Optional[bool] = ..., **kwargs) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ("events", "more", "resume", "caught_up", "as_of_ms", "cluster_id", "strict", "atomic", "times_ms")
+    __slots__ = ("events", "more", "resume", "caught_up", "as_of_ms", "cluster_id", "strict", "atomic", "times_ms", "snapshot")
     class Event(_message.Message):
         __slots__ = ("kind", "key", "value", "version", "expires_at_ms", "partition", "catching_up", "end", "has_parts", "renewal")
         class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
@@ -634,6 +638,7 @@ class WatchResponse(_message.Message):
     STRICT_FIELD_NUMBER: _ClassVar[int]
     ATOMIC_FIELD_NUMBER: _ClassVar[int]
     TIMES_MS_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     events: _containers.RepeatedCompositeFieldContainer[WatchResponse.Event]
     more: bool
     resume: bytes
@@ -643,7 +648,8 @@ class WatchResponse(_message.Message):
     strict: bool
     atomic: bool
     times_ms: _containers.ScalarMap[int, int]
-    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: _Optional[bool] = ..., resume: _Optional[bytes] = ..., caught_up: _Optional[bool] = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ..., strict: _Optional[bool] = ..., atomic: _Optional[bool] = ..., times_ms: _Optional[_Mapping[int, int]] = ...) -> None: ...
+    snapshot: bytes
+    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: _Optional[bool] = ..., resume: _Optional[bytes] = ..., caught_up: _Optional[bool] = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ..., strict: _Optional[bool] = ..., atomic: _Optional[bool] = ..., times_ms: _Optional[_Mapping[int, int]] = ..., snapshot: _Optional[bytes] = ...) -> None: ...
 
 class PipelineRequest(_message.Message):
     __slots__ = ("operations",)

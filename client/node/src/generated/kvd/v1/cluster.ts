@@ -150,6 +150,7 @@ export enum Incident_Kind {
   KIND_CONNECTION_LIMIT = 4,
   KIND_NO_INODES = 5,
   KIND_DUPLICATE_NAME = 6,
+  KIND_SNAPSHOT_LIMIT = 7,
 }
 
 export interface Locks {

@@ -342,6 +342,8 @@ export interface WatchRequest {
   strict: boolean;
   acceptsParts: boolean;
   atomic: boolean;
+  intervalMs: number;
+  snapshotForParts: boolean;
 }
 
 export enum WatchRequest_From {
@@ -360,6 +362,7 @@ export interface WatchResponse {
   strict: boolean;
   atomic: boolean;
   timesMs: { [key: number]: bigint };
+  snapshot: Buffer;
 }
 
 export interface WatchResponse_Event {
@@ -4101,6 +4104,8 @@ function createBaseWatchRequest(): WatchRequest {
     strict: false,
     acceptsParts: false,
     atomic: false,
+    intervalMs: 0,
+    snapshotForParts: false,
   };
 }
 
@@ -4132,6 +4137,12 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     }
     if (message.atomic !== false) {
       writer.uint32(72).bool(message.atomic);
+    }
+    if (message.intervalMs !== 0) {
+      writer.uint32(80).uint32(message.intervalMs);
+    }
+    if (message.snapshotForParts !== false) {
+      writer.uint32(88).bool(message.snapshotForParts);
     }
     return writer;
   },
@@ -4221,6 +4232,22 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             message.atomic = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.intervalMs = reader.uint32();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.snapshotForParts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4245,6 +4272,7 @@ function createBaseWatchResponse(): WatchResponse {
     strict: false,
     atomic: false,
     timesMs: {},
+    snapshot: Buffer.alloc(0),
   };
 }
 
@@ -4280,6 +4308,9 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     globalThis.Object.entries(message.timesMs).forEach(([key, value]: [string, bigint]) => {
       WatchResponse_TimesMsEntry.encode({ key: key as any, value }, writer.uint32(74).fork()).join();
     });
+    if (message.snapshot.length !== 0) {
+      writer.uint32(82).bytes(message.snapshot);
+    }
     return writer;
   },
 
@@ -4369,6 +4400,14 @@ export const WatchResponse: MessageFns<WatchResponse> = {
             if (entry9.value !== undefined) {
               message.timesMs[entry9.key] = entry9.value;
             }
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.snapshot = Buffer.from(reader.bytes());
             continue;
           }
         }
