@@ -69,16 +69,24 @@ type Mirror struct {
 // Mirror returns once the map has every write that was acknowledged before the call. It fails if
 // ctx ends first. If ctx has no deadline, it also fails after an outage of [Options].Timeout. The
 // mirror outlives ctx.
-func (c *Client) Mirror(ctx context.Context, prefix string, options MirrorOptions) (
-	*Mirror, error) {
-	return c.mirror(ctx, prefix, options, false)
+//
+// The mirror shows only states that the prefix has had, and may skip some. [Mirror.All] returns one
+// of them. With Atomic(false), which is its only read option, it follows each partition by itself.
+// It then updates sooner, and goes on while a partition has no majority, but can show a part of a
+// transaction.
+func (c *Client) Mirror(ctx context.Context, prefix string, options MirrorOptions,
+	readOptions ...ReadOption) (*Mirror, error) {
+	mode, err := onlyAtomicityOf(readOptions)
+	if err != nil {
+		return nil, during("mirror "+quote(prefix), err)
+	}
+	return c.mirror(ctx, prefix, options, mode != notAtomic)
 }
 
-// AtomicMirror is like [Client.Mirror], but shows only states that the prefix has had, and so never
-// a part of a transaction. [Mirror.All] returns one such state.
+// AtomicMirror is the same as [Client.Mirror] without read options.
 func (c *Client) AtomicMirror(ctx context.Context, prefix string, options MirrorOptions) (
 	*Mirror, error) {
-	return c.mirror(ctx, prefix, options, true)
+	return c.Mirror(ctx, prefix, options)
 }
 
 func (c *Client) mirror(ctx context.Context, prefix string, options MirrorOptions, isAtomic bool) (

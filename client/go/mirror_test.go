@@ -16,6 +16,11 @@ func TestTheFirstCallbacksOfAMirrorMayReadIt(t *testing.T) {
 	equal(t, []int{<-sizes, <-sizes}, []int{1, 0})
 }
 
+func TestTheOnlyReadOptionOfAMirrorIsAtomic(t *testing.T) {
+	c, prefix := open(t)
+	fails(t, errorOf(c.Mirror(ctx, prefix, MirrorOptions{}, Stale)), ErrInvalid, "is Atomic")
+}
+
 func TestAClosedMirrorStartsNoCallback(t *testing.T) {
 	c, prefix := open(t)
 	calls, opened := 0, make(chan *Mirror, 1)

@@ -42,6 +42,8 @@ const (
 //
 // With true it fails instead, and cannot be [Stale]. With false it reads each key, or each
 // partition of a page, at its own moment. It then needs no snapshot, and survives any restart.
+//
+// [Client.Mirror] takes the option too. A mirror is atomic in every cluster, unless it gets false.
 func Atomic(isAtomic bool) ReadOption {
 	if isAtomic {
 		return strictlyAtomic
@@ -64,6 +66,16 @@ func atomicityOf(options []ReadOption) (ReadOption, error) {
 		return mode, invalid("a stale read cannot be atomic; leave out one of the two options")
 	}
 	return notAtomic, nil
+}
+
+// onlyAtomicityOf is like atomicityOf, for the calls that take no other option.
+func onlyAtomicityOf(options []ReadOption) (ReadOption, error) {
+	for _, option := range options {
+		if option != strictlyAtomic && option != notAtomic {
+			return atomicByDefault, invalid("its only read option is Atomic")
+		}
+	}
+	return atomicityOf(options)
 }
 
 // Limit ends [Client.Scan] or [Client.Count] after so many keys, at least 1.

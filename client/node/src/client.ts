@@ -264,7 +264,10 @@ export class Client {
     return watch(this.#engine, withCopiedBytes(options));
   }
 
-  /** A map that follows `prefix`. It has every write that was acknowledged before this call. */
+  /**
+   * A map that follows `prefix`, and never shows a part of a transaction. It has every write that
+   * was acknowledged before this call.
+   */
   async mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
     return Mirror.open(this.#engine, prefix, options);
   }

@@ -24,7 +24,11 @@ export interface MirrorOptions extends CallOptions {
   onChange?: ((key: Buffer, entry: Entry | undefined, mirror: Mirror) => unknown) | undefined;
   /** Called for the first state, and then once after each update. Never without a change. */
   onUpdate?: ((changes: MirrorChange[], mirror: Mirror) => unknown) | undefined;
-  /** Shows only states that the prefix has had, and so never a part of a transaction. */
+  /**
+   * By default the mirror shows only states that the prefix has had, and may skip some. With false
+   * it follows each partition by itself. It then updates sooner, and goes on while a partition has
+   * no majority, but can show a part of a transaction.
+   */
   atomic?: boolean | undefined;
   /** Called every few seconds while the mirror cannot follow. Default: a warning of the process. */
   onError?: ((error: KvdError) => void) | undefined;
@@ -39,6 +43,7 @@ export class Mirror implements Iterable<Entry> {
   readonly #engine: Engine;
   readonly #prefix: Buffer;
   readonly #options: MirrorOptions;
+  readonly #isAtomic: boolean;
   #resume: Buffer | undefined;
   /** After a refused token: the keys that the new watch has not reported yet. */
   #unconfirmed = new Set<string>();
@@ -59,12 +64,12 @@ export class Mirror implements Iterable<Entry> {
     this.#engine = engine;
     this.#prefix = prefix;
     this.#options = options;
+    this.#isAtomic = toFlag("atomic", options.atomic) ?? true;
   }
 
   /** @internal */
   static async open(engine: Engine, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
     checkOptions("a mirror", options, ["onChange", "onUpdate", "onError", "atomic", ...CALL]);
-    toFlag("atomic", options.atomic);
     if (options.onUpdate !== undefined) checkFunction("onUpdate", options.onUpdate);
     if (options.onChange !== undefined) checkFunction("onChange", options.onChange);
     if (options.onError !== undefined) checkFunction("onError", options.onError);
@@ -114,14 +119,14 @@ export class Mirror implements Iterable<Entry> {
   }
 
   #isShown({ expiresAt }: Entry): boolean {
-    return !expiresAt || this.#options.atomic === true || expiresAt.getTime() > this.#asOf;
+    return !expiresAt || this.#isAtomic || expiresAt.getTime() > this.#asOf;
   }
 
   async #run(opened: () => void): Promise<void> {
     const { signal } = this.#stop;
     const budget = this.#engine.budget({ signal, timeout: Infinity });
-    const { timeout, atomic } = this.#options;
-    const onOutage = this.#report;
+    const { timeout } = this.#options;
+    const [atomic, onOutage] = [this.#isAtomic, this.#report];
     const options = { prefix: this.#prefix, signal, timeout, atomic, onOutage, restarts: true };
     while (!budget.aborted) {
       try {

@@ -45,6 +45,7 @@ WRONG_CALLS: list[tuple[Callable[[Any], object], type[Exception], str]] = [
     (lambda c: c.settle(kvd.OutcomeUnknownError("")), ValueError, "not raised by transact"),
     (lambda c: c.lock("k").guard(), ValueError, "acquire it first"),
     (lambda c: c.lock("k", on_lost=asyncio.sleep), TypeError, "on_lost is async"),
+    (lambda c: c.mirror("k", atomic="no"), TypeError, "atomic"),
     (lambda c: c.mirror("k", on_change=asyncio.sleep), TypeError, "on_change is async"),
     (lambda c: c.watch("a", key="b"), ValueError, "not both"),
     (lambda c: c.lock("k", ttl=0), ValueError, "the TTL is 0 ms"),

@@ -296,7 +296,7 @@ class Client(Operations):
         self,
         prefix: Data,
         *,
-        atomic: bool = False,
+        atomic: bool | None = None,
         on_change: OnChange | None = None,
         on_update: OnUpdate | None = None,
         on_error: OnError | None = None,

@@ -340,7 +340,8 @@ class Client:
         `same_history` changes may be merged, but the watch raises that error if the cluster may
         lack changes that it has seen. `strict` implies `same_history`.
 
-        An `atomic` watch ends each of its `updates` at a state that the keys have had.
+        An `atomic` watch ends each of its `updates` at a state that the keys have had. Unless it is
+        `strict`, an update of more than 4 MiB may have only the last event of a key.
         """
         _refuse_async(on_outage=on_outage)
         request = watch_request(
@@ -352,18 +353,20 @@ class Client:
         self,
         prefix: Data,
         *,
-        atomic: bool = False,
+        atomic: bool | None = None,
         on_change: OnChange | None = None,
         on_update: OnUpdate | None = None,
         on_error: OnError | None = None,
     ) -> Mirror:
         """Returns a map of a prefix, once it has every write that was acknowledged before.
 
+        The map shows only states that the prefix has had, and may skip some. `copy` reads one of
+        them. With `atomic=False` it follows each partition by itself. It then updates sooner, and
+        goes on while a partition has no majority, but can show a part of a transaction.
+
         `on_change(key, value)` is called for each key at the start, and then for each change, with
         None if the key is gone. `on_update(changes)` is called once for each update, with a dict of
         the keys that differ, so not for renewals. `on_error` is called while the map cannot follow.
-
-        An `atomic` map shows only states that the prefix has had. `copy` reads one of them.
         """
         _refuse_async(on_change=on_change, on_update=on_update, on_error=on_error)
         mirror = Mirror(self._caller, prefix, atomic, on_change, on_update, on_error)

@@ -7,7 +7,7 @@ from typing import Any
 
 from ..errors import Error
 from ..results import Entry, Update
-from .arguments import Data, quoted, to_bytes
+from .arguments import Data, quoted, to_atomic, to_bytes
 from .callbacks import log, tell
 from .caller import Caller
 from .key_dict import KeyDict
@@ -28,18 +28,18 @@ class BaseMirror(Mapping[Any, bytes]):
         self,
         caller: Caller,
         prefix: Data,
-        atomic: bool,
+        atomic: bool | None,
         on_change: OnChange | None,
         on_update: OnUpdate | None,
         on_error: OnError | None,
     ) -> None:
         self._caller = caller
         self._prefix = to_bytes(prefix, "the prefix")
-        self._request = watch_request(self._prefix, atomic=atomic)
+        self._request = watch_request(self._prefix, atomic=to_atomic(atomic) is not False)
         self._on_change, self._on_update = on_change, on_update
         self._on_error = on_error or log_error
         self._mutex = threading.RLock()  # A signal handler may read during a read.
-        self._table = Table(atomic)
+        self._table = Table(self._request.atomic)
         self._current_at = now()
         self._is_open = False
         self._has_lost_loop = False
