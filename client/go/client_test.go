@@ -156,7 +156,7 @@ func TestBadArgumentsAreRefusedWithoutAConnection(t *testing.T) {
 		"the batch is empty":     errorOf(c.Batch(ctx, nil)),
 		"the prefix is empty":    errorOf(c.DeletePrefix(ctx, "")),
 		"limit is not positive":  errorOf(c.Count(ctx, Range{}, Limit(0))),
-		"only option is Atomic":  errorOf(c.DeletePrefix(ctx, "k", Limit(1))),
+		"read option is Atomic":  errorOf(c.DeletePrefix(ctx, "k", Limit(1))),
 		"cannot be atomic":       errorOf(c.Count(ctx, Range{}, Stale, Atomic(true))),
 		"a stale read cannot":    errorOf(c.GetMany(ctx, []string{"k"}, Atomic(true), Stale)),
 		"Error of Transact":      errorOf(c.Settle(ctx, nil)),

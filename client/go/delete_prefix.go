@@ -28,17 +28,15 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string, options ...Rea
 		return 0, during("delete a prefix",
 			invalid("the prefix is empty, which would delete all keys; give at least 1 byte"))
 	}
-	mode := atomicByDefault
-	for _, mode = range options {
-		if mode != strictlyAtomic && mode != notAtomic {
-			return 0, during("delete a prefix", invalid("its only option is Atomic"))
-		}
+	mode, err := onlyAtomicityOf(options)
+	if err != nil {
+		return 0, during("delete a prefix", err)
 	}
 	if mode == notAtomic {
 		return c.deleteInPasses(ctx, prefix, 1)
 	}
-	deleted, err := c.deleteAtOnce(ctx, prefix, mode)
-	if mode == atomicByDefault && passesMaySucceed(err) {
+	deleted, err = c.deleteAtOnce(ctx, prefix, mode)
+	if mode == atomicByDefault && ctx.Err() == nil && passesMaySucceed(err) {
 		return c.deleteInPasses(ctx, prefix, mostDeletionPasses)
 	}
 	return deleted, err
@@ -46,7 +44,11 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string, options ...Rea
 
 // passesMaySucceed is false for an error that would also stop single deletions, perhaps halfway.
 func passesMaySucceed(err error) bool {
-	return as[*RefusedError](err) != nil && !cannotServe(err) &&
+	if as[*RefusedError](err) == nil {
+		return errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, ErrUnreachable) &&
+			as[*UnknownOutcomeError](err) == nil
+	}
+	return !cannotServe(err) &&
 		!hasReason(err, ReasonPermissionDenied, ReasonUnauthenticated, ReasonWrongCluster)
 }
 

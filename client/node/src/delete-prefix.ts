@@ -2,7 +2,7 @@
 
 import { between, now } from "./budget";
 import type { Engine } from "./engine";
-import { CANNOT_SERVE, RefusedError, quote } from "./errors";
+import { CANNOT_SERVE, KvdError, RefusedError, TimeoutError, quote } from "./errors";
 import type { RangeCheck, ScanRequest } from "./generated/kvd/v1/kv";
 import { MAX_ITEMS, atomic as transactionOf } from "./operations";
 import { MAX_PAGE_BYTES, MAX_PAGE_KEYS, Pager } from "./pager";
@@ -33,7 +33,8 @@ export class PrefixDeletion {
       return await this.#deleteAtOnce(atomic ? Infinity : MOST_CONFLICTS);
     } catch (error) {
       const passesMaySucceed =
-        error instanceof RefusedError && !STOPS_PASSES.includes(error.reason);
+        error instanceof TimeoutError ||
+        (error instanceof RefusedError && !STOPS_PASSES.includes(error.reason));
       if (atomic || !passesMaySucceed) throw error;
     }
     return this.#deleteInPasses(MOST_PASSES);
@@ -48,7 +49,7 @@ export class PrefixDeletion {
       if (await this.#commit(keys, checks)) return keys.length;
       const took = now() - began;
       const pause = between(0, Math.min(took * 2 ** Math.min(runs - 1, 3), LONGEST_PAUSE));
-      if (runs === mostConflicts || pause + took + LEAST_TIME >= budget.left) {
+      if (runs === mostConflicts || pause + 2 * took + LEAST_TIME >= budget.left) {
         throw new RefusedError(
           `the deletion of the prefix ${quote(this.prefix)} ran ${runs} times, and each time ` +
             "another write came first; nothing is deleted; allow it more time, or leave out atomic",
@@ -94,12 +95,19 @@ export class PrefixDeletion {
   /** Deletes the keys of plain scans one by one, until a scan finds none. */
   async #deleteInPasses(passes: number): Promise<number> {
     let deleted = 0;
-    for (let foundKeys = true; foundKeys && passes > 0; passes--) {
-      foundKeys = false;
-      for await (const { entries } of this.#pager(Infinity).rest()) {
-        foundKeys ||= entries.length > 0;
-        deleted += await this.deleteKeys(entries.map(({ key }) => key));
+    try {
+      for (let foundKeys = true; foundKeys && passes > 0; passes--) {
+        foundKeys = false;
+        for await (const { entries } of this.#pager(Infinity).rest()) {
+          foundKeys ||= entries.length > 0;
+          deleted += await this.deleteKeys(entries.map(({ key }) => key));
+        }
       }
+    } catch (error) {
+      if (error instanceof KvdError && deleted > 0) {
+        error.message += `; ${deleted} keys of earlier pages are deleted; call deletePrefix again`;
+      }
+      throw error;
     }
     return deleted;
   }

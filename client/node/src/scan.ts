@@ -82,14 +82,13 @@ async function* pages(
   const pager = new Pager({ engine, call: options, request, limit });
   if (snapshot.length > 0) return yield* pager.rest(); // It may have only some partitions.
 
-  // Even a count that need not be atomic begins in order, because most ranges fit into one page.
-  if (atomic !== false || (want === WANT_COUNT && !unordered)) {
-    const first = await pager.next({ atomic: atomic !== false, limit: MAX_PAGE_KEYS });
+  if (atomic !== false) {
+    const first = await pager.next({ atomic: true, limit: MAX_PAGE_KEYS });
     // A cluster below feature level 11 has no atomic pages, and the default goes on without them.
     if (first.atomic ? !pager.isDone : atomic) {
       return yield* pagesOfSnapshot(pager, cursor ? Infinity : READ_AHEAD);
     }
-    if (pager.isDone || !(unordered ?? want === WANT_COUNT)) {
+    if (pager.isDone || !unordered) {
       yield first;
       return yield* pager.rest();
     }

@@ -3,7 +3,7 @@
 import itertools
 from collections.abc import Awaitable, Callable
 
-from ..errors import Error, OutcomeUnknownError, RefusedError
+from ..errors import Error, OutcomeUnknownError, RefusedError, TimedOutError
 from ..v1 import kv_pb2 as pb
 from .arguments import quoted
 from .caller import Caller
@@ -33,7 +33,7 @@ class PrefixDeletion:
             return await self._delete_in_batches(delete_keys, passes=1)
         try:
             return await self._delete_at_once(most_conflicts=None if atomic else _MOST_CONFLICTS)
-        except RefusedError as error:
+        except (RefusedError, TimedOutError) as error:
             if atomic or error.reason in _ALSO_STOPS_BATCHES:
                 raise
         return await self._delete_in_batches(delete_keys, _MOST_PASSES)
@@ -47,7 +47,7 @@ class PrefixDeletion:
                 return len(keys)
             took = now() - began
             pause = jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
-            if runs == most_conflicts or now() + pause + took + LEAST_TIME >= deadline:
+            if runs == most_conflicts or now() + pause + 2 * took + LEAST_TIME >= deadline:
                 break
             await self._caller.closed.wait(pause)
         raise RefusedError(
