@@ -11,7 +11,7 @@ from test_blocking import threads_of_the_client
 from test_fork import in_child
 
 import kvd
-from kvd._core import snapshot_keeper
+from kvd._core import owned_snapshot, snapshot_keeper
 from kvd._core.caller import Caller
 from kvd.v1 import kv_pb2 as pb
 
@@ -53,6 +53,7 @@ def snapshots(monkeypatch: pytest.MonkeyPatch) -> Snapshots:
         return response
 
     monkeypatch.setattr(Caller, "read", spy)
+    monkeypatch.setattr(owned_snapshot, "_RELEASE_WITHIN", PATIENCE)  # The spy needs the answer.
     monkeypatch.setattr(snapshot_keeper, "_RENEW_EVERY", 0.01)
     monkeypatch.setattr(snapshot_keeper, "_LOOK_EVERY", 0.01)
     return seen

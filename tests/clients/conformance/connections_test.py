@@ -128,8 +128,8 @@ def issue_certificates(folder: Path) -> None:
     page = (ROOT / "SECURITY.md").read_text(encoding="utf-8")
     script = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)[0]
     (folder / "ca.key").unlink(missing_ok=True)
-    subprocess.run(["sh", "-euc", script + "issue node n1 IP:127.0.0.1; issue client app"],
-                   cwd=folder, check=True, capture_output=True)
+    script += "issue node n1 IP:127.0.0.1; issue client app; issue client reader"
+    subprocess.run(["sh", "-euc", script], cwd=folder, check=True, capture_output=True)
 
 
 APP_GRANT = "auth: { rules: [ { identity: 'kvd://demo/client/app', allow: [read, write] } ] }"

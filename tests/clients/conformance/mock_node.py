@@ -10,6 +10,8 @@
   mock_node.py shedding    see SheddingNode
   mock_node.py breaking    see SheddingNode
   mock_node.py forgetful   see ForgetfulNode
+  mock_node.py lagging     see LaggingNode
+  mock_node.py unstamped   see UnstampedNode
   mock_node.py stalling    see StallingNode
   mock_node.py refusing    see NodeOfTwo, as for `holding` and `stuck`
 
@@ -29,7 +31,7 @@ from typing import Any, Iterator
 import grpc
 
 VERSION = 2**64 - 3
-IN_PIPELINE = {3: "Get", 4: "Put", 8: "Write", 9: "Scan", 10: "Transact", 11: "Read"}
+IN_PIPELINE = {3: "Get", 4: "Put", 5: "Delete", 8: "Write", 9: "Scan", 10: "Transact", 11: "Read"}
 SERVED = {2: "n1"}
 IDENTITY = b"0123456789abcdef"
 SHED = grpc.StatusCode.RESOURCE_EXHAUSTED, "Received RST_STREAM with error code 11"
@@ -222,6 +224,61 @@ class ForgetfulNode(Node):
         }[prefix.split(b"/")[-2]]
 
 
+class LaggingNode(Node):
+    """Sends a watch one update, whose last key is "atomic" or "plain", as the request is.
+
+    For the prefixes "overwritten/" and "growing/", it exceeds 4 MiB and comes in several responses.
+    """
+
+    def service(self, details: Any) -> Any:
+        if details.method.endswith("/Watch"):
+            return grpc.unary_stream_rpc_method_handler(self._watch)
+        return super().service(details)
+
+    def _watch(self, data: bytes, context: Any) -> Iterator[bytes]:
+        request = dict(fields(data))
+        prefix, is_atomic = request[1], request.get(9, 0)
+        end: Message = {3: "token", 4: True, 6: IDENTITY, 8: is_atomic}
+
+        def put(key: str, version: int, mebibytes: int = 0, renewal: bool = False) -> Message:
+            return {1: 1, 2: prefix + key.encode(), 3: bytes(mebibytes << 20), 4: version,
+                    10: renewal}
+
+        if 3 not in request:
+            restart, deleted = {1: 4, 2: prefix + b"x", 7: True}, {1: 2, 2: prefix + b"b", 4: 5}
+            scripts = {
+                b"overwritten": [[put("a", 1, 2), put("c", 2)],
+                                 [put("b", 3, 2), restart, put("a", 4, renewal=True), deleted,
+                                  put("x", 6)],
+                                 [put("c", 7, renewal=True)]],
+                b"growing": [[put("a", 1, 2)], [put("b", 2, 2)], [put("c", 3), put("c", 4)]]}
+            for events in scripts.get(prefix.split(b"/")[-2], []):
+                yield encode({1: events, 2: True})
+            end[1] = put("atomic" if is_atomic else "plain", 9)
+        yield encode(end)
+        await_end(context)
+
+
+class UnstampedNode(Node):
+    """Never answers a scan that wants a stamp. Each prefix has one key, until that is deleted."""
+
+    def __init__(self, kind: str, address: str) -> None:
+        super().__init__(kind, address)
+        self._deleted: set[bytes] = set()
+
+    def _ignores(self, method: str, request: Message, context: Any) -> bool:
+        return method == "Scan" and 13 in request
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        key = dict(fields(data)).get(1, b"")
+        if method == "Scan" and key not in self._deleted:
+            return {1: {1: key}, 2: 1}
+        if method == "Delete":
+            self._deleted.add(key)
+            return {1: True, 2: 1, 3: True, 15: SERVED}
+        return super()._answer(method, data)
+
+
 class OldNode(Node):
     """Is at feature level 9. It answers only the calls of a handshake, and refuses all others."""
 
@@ -300,11 +357,17 @@ class ScanningNode(Node):
     has 1 MiB, and S more bytes in the folder's snapshot number S. An atomic read comes in pieces of
     one key. In a folder "flaky", the first snapshot or read is lost at its second key. In a folder
     "doomed", every snapshot is lost at the last key.
+
+    A client repeats a request if this process is slow for a moment. A request for the kind of state
+    that its folder has already therefore gets that state, unless it is lost or released.
     """
 
     def __init__(self, kind: str, address: str) -> None:
         super().__init__(kind, address)
         self._logs: dict[str, list[str]] = {}
+        self._states: dict[str, list[str]] = {}  # For each folder, the verbs that began its states.
+        self._ended: set[tuple[str, int]] = set()  # The states that are lost or released.
+        self._mutex = threading.Lock()
 
     def _answer(self, method: str, data: bytes) -> Message | None:
         request = dict(fields(data))
@@ -322,16 +385,20 @@ class ScanningNode(Node):
         return answer | {5: "0.14.0", 6: 11} if answer and method == "Ping" else answer
 
     def _begin_state(self, folder: str, verb: str) -> int:
-        log = self._logs.setdefault(folder, [])
-        number = 1 + sum(each.startswith(("take", "read")) for each in log)
-        log.append(f"{verb} {number}")
-        return number
+        with self._mutex:
+            states = self._states.setdefault(folder, [])
+            if states[-1:] != [verb] or (folder, len(states)) in self._ended:
+                states.append(verb)
+                self._logs.setdefault(folder, []).append(f"{verb} {len(states)}")
+            return len(states)
 
     def _snapshot(self, request: Message) -> Message:
         for field, verb in (2, "release"), (4, "renew"):
             if field in request:
                 number, _, folder = request[field].decode().partition(" ")
                 self._logs[folder].append(f"{verb} {number}")
+                if verb == "release":
+                    self._ended.add((folder, int(number)))
                 return {1: b""}
         folder = dict(fields(request[1]))[1].decode()
         number = self._begin_state(folder, "take replicated" if request.get(3) else "take")
@@ -344,6 +411,7 @@ class ScanningNode(Node):
         self._logs.setdefault(folder, []).append(word)
         is_last = position + 1 == int(re.findall(r"\d+", folder)[-1])
         if "flaky" in folder and state == position == 1 or "doomed" in folder and state and is_last:
+            self._ended.add((folder, state))
             return None
         entry = {1: f"{folder}{position:02}", 2: bytes((1 << 20) + state), 3: 1}
         return {1: entry, 2: 1, 3: "" if is_last else str(position + 1), 6: state > 0, 7: is_atomic}
@@ -351,6 +419,7 @@ class ScanningNode(Node):
     def _piece(self, keys: list[str], token: bytes | None) -> Message | None:
         folder, name = keys[0][:-1], keys[0][-1]
         if "flaky" in folder and token == f"1 {folder}".encode():
+            self._ended.add((folder, 1))
             return None
         number = int(token.split()[0]) if token else self._begin_state(folder, "read")
         value = {1: True, 2: f"{name} of read {number}", 3: 1, 15: SERVED}
@@ -412,7 +481,8 @@ def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
         return [NodeOfTwo(kind, name, addresses) for name in ("n1", "n2")]
     kinds = {"shedding": SheddingNode, "stalling": StallingNode, "reserving": ReservingNode,
              "minority": DegradedNode, "majority": DegradedNode, "breaking": SheddingNode,
-             "old": OldNode, "forgetful": ForgetfulNode, "scanning": ScanningNode}
+             "old": OldNode, "forgetful": ForgetfulNode, "scanning": ScanningNode,
+             "lagging": LaggingNode, "unstamped": UnstampedNode}
     return [kinds.get(kind, Node)(kind, addresses[0])]
 
 

@@ -11,6 +11,7 @@ from operations_test import put
 from scans_test import keys_of
 from snapshots_test import snapshot
 from stage import Player, Stage, scenario, step
+from watches_test import await_mirrored
 
 MIB = 1 << 20
 RENEWAL = 20  # Seconds.
@@ -143,7 +144,23 @@ def a_cluster_at_level_10_serves_every_default_and_refuses_what_it_cannot_promis
         me.send("read", keys=large).error("refused")
         me.send("get_many", keys=large, atomic=True).error("refused")
         expect_fields(me.ok("count", snapshot=snapshot(me, {"prefix": "k/"}).id), count=5)
+        me.ok("mirror", prefix="m/")
+        me.ok("transact", items=[put("m/a", "1"), put("m/b", "1")])
+        await_mirrored(me, {"m/a": "1", "m/b": "1"})
         expect_fields(me.ok("delete_prefix", prefix="k/"), deleted=5)
+
+
+@scenario()
+def the_deletion_of_a_prefix_goes_on_in_passes_if_its_transaction_times_out(stage: Stage) -> None:
+    address = start_mock(stage, "unstamped")
+
+    @stage.each
+    def _(me: Player) -> None:
+        for client in "main", "strict":
+            me.open([address], client=client, timeout_ms=5000)
+        strict = me.send("delete_prefix", client="strict", prefix="a", atomic=True)
+        expect_fields(me.ok("delete_prefix", prefix="b"), deleted=1)
+        strict.error("timed_out")
 
 
 # The remaining scenarios are played against a ScanningNode, whose folders are in mock_node.py.

@@ -28,8 +28,8 @@ def await_event(request: Request, event: str, within: float = PATIENCE) -> None:
     request.await_notes(f"the event {event!r}", lambda _: event in story_of(request), within)
 
 
-def mirrored(me: Player) -> dict[str, str]:
-    return {entry["key"]: entry["value"] for entry in me.ok("mirrored")["entries"]}
+def mirrored(me: Player, client: str = "main") -> dict[str, str]:
+    return {entry["key"]: entry["value"] for entry in me.ok("mirrored", client=client)["entries"]}
 
 
 def await_mirrored(me: Player, expected: dict[str, str]) -> None:

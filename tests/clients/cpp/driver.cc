@@ -305,7 +305,8 @@ Driver::Answer Driver::Function(const Client& client, const Json& request) {
 // A callback cannot read the mirror before Open() has returned it. Until then it adds up changes.
 Driver::Answer Driver::OpenMirror(Session& session, const Json& request) {
   const auto recorded = std::make_shared<RecordedMirror>();
-  client::MirrorOptions options{.atomic = request.value("atomic", false)};
+  client::MirrorOptions options;
+  if (const auto atomic = AtomicOf(request)) options.atomic = *atomic;
   if (request.value("record_updates", false)) {
     options.on_update = [&to = *recorded, first = client::MirrorChanges()](
                             const client::MirrorChanges& changes) mutable {

@@ -219,6 +219,7 @@ Json ToJson(const client::WatchUpdate& update) {
   for (const client::WatchEvent& event : update.events) {
     events.push_back(ToJson(event.key, {event.value, event.version, event.has_parts}));
     events.back()["kind"] = kinds.at(event.kind);
+    events.back()["catching_up"] = event.catching_up;
     events.back()["renewal"] = event.renewal;
   }
   return {{"events", events},

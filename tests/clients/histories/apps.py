@@ -4,7 +4,7 @@ import itertools
 from pathlib import Path
 from typing import Any, Sequence
 
-from driver import Driver, Request
+from driver import Driver, Json, Request
 from harness import CPP_DRIVER
 from harness.hosts import on_host
 from hosts import NODES, address_of
@@ -16,12 +16,18 @@ TIMEOUT_MS = 2000  # Of the calls that have none of their own, such as those of 
 
 
 class Client:
-    def __init__(self, app: "App", name: str) -> None:
+    def __init__(self, app: "App", name: str, options: Json) -> None:
         self.name = f"{app.name}/{name}"
-        self._driver = app.driver
+        self._app = app
+        self._options = options
+        self.send("open", **options).ok()
 
     def send(self, op: str, space: str = "", **fields: Any) -> Request:
-        return self._driver.send({"op": op, "client": self.name} | fields, space)
+        return self._app.driver.send({"op": op, "client": self.name} | fields, space)
+
+    def open_twin(self) -> "Client":
+        """Opens another client with the same endpoints and options."""
+        return Client(self._app, self._app.new_name("twin"), self._options)
 
     def close(self) -> None:
         self.send("close").ok()
@@ -41,8 +47,9 @@ class App:
 
     def open(self, role: str, nodes: Sequence[str], is_proxied: bool = False,
              **options: Any) -> Client:
-        client = Client(self, f"{role}-{next(self._numbers)}")
         endpoints = list(map(proxy_address_of if is_proxied else address_of, nodes))
-        client.send("open", endpoints=endpoints, insecure=not is_proxied, timeout_ms=TIMEOUT_MS,
-                    **options).ok()
-        return client
+        return Client(self, self.new_name(role), {"endpoints": endpoints, "timeout_ms": TIMEOUT_MS,
+                                                  "insecure": not is_proxied} | options)
+
+    def new_name(self, role: str) -> str:
+        return f"{role}-{next(self._numbers)}"

@@ -248,6 +248,27 @@ class WatchesTest(WorkloadTest):
         self.expect("not linearizable", calls(12, first, rest, undone), final)
 
 
+class MirrorsTest(WorkloadTest):
+    workload = "mirrors"
+
+    def test_a_mirror_shows_only_whole_states_in_their_order(self) -> None:
+        def calls(write_at: int, shown: list[Json], *updates: list[Json]) -> list[Call]:
+            recorded = [{"changes": each} for each in updates]
+            return [increments(write_at, 4), call("mirror", 10, {}, prefix="0/"),
+                    call("mirrored", 20, {"entries": shown}),
+                    call("mirror_updates", 30, {"updates": recorded})]
+
+        final = bank("-4", "4", "1")
+        whole = [{"key": key, "value": value} for key, value in final.items()]
+        self.expect("", calls(16, whole, whole), final)
+        self.expect("", calls(16, []), final)
+        self.expect("not linearizable", calls(0, []), final)
+        self.expect("not linearizable", calls(16, whole[:1], whole), final)
+        self.expect("not linearizable", calls(16, whole, whole[:1], whole[1:]), final)
+        undone = [{"key": key} for key in final]
+        self.expect("not linearizable", calls(16, [], whole, undone), final)
+
+
 class RangesTest(WorkloadTest):
     workload = "ranges"
 
@@ -286,7 +307,7 @@ class VerdictTest(unittest.TestCase):
         answered = dataclasses.replace(put(0, "x"), workload="receipts")
         self.assertFalse(list(judge.judge_round([answered], {"receipts/k": Entry("x", 7)})))
         texts = "\n".join(finding.text for finding in judge.judge_extent(["go", "node"]))
-        self.assertRegex(texts, "'unknown'\n.*'failed'\ngo .*locks, ranges, reg.*\nnode .*receipts")
+        self.assertRegex(texts, "'unknown'\n.*'failed'\ngo .*ranges, reg.*\nnode .*receipts")
 
     def test_a_search_that_runs_out_of_time_is_no_pass(self) -> None:
         steps: list[Json] = [{"begin": 0, "end": 1, "adds": {"k": 2**bit}} for bit in range(50)]

@@ -3,6 +3,7 @@
 Turns come in bursts of one client, because only concurrent calls share a stream.
 """
 
+import contextlib
 import dataclasses
 import itertools
 import random
@@ -19,6 +20,7 @@ from history import Call, History, Json, now
 from workload import all_workloads
 
 TIMEOUTS_MS = (5, 10, 20, 50, 100, 200, 300, 400, 650, 650, 1000, 2000)
+OPS_WITHOUT_TIMEOUT = ("held", "mirrored", "mirror_updates")  # They call no node.
 BURSTS = (1, 1, 2, 3, 5)
 BURSTS_PER_SECOND = 30
 MOST_TURNS = 300  # At a time.
@@ -52,7 +54,7 @@ class Turn:
         return next(self._tickets)
 
     def call(self, op: str, **fields: Any) -> Call:
-        if op != "held":
+        if op not in OPS_WITHOUT_TIMEOUT:
             fields = {"timeout_ms": self.random.choice(self._timeouts_ms)} | fields
         return self._record(op, fields, Request.answer)[0]
 
@@ -76,6 +78,13 @@ class Turn:
         error = self.end(request_id).get("error")
         self._history.add(self.round, dataclasses.replace(call, end=now(), error=error,
                                                           ok={"notes": request.notes}))
+
+    @contextlib.contextmanager
+    def own_client(self) -> Iterator[None]:
+        shared, self._client = self._client, self._client.open_twin()
+        yield
+        self._client.close()
+        self._client = shared
 
     def _record(self, op: str, fields: Json,
                 wait: Callable[[Request], Json]) -> tuple[Call, Request]:

@@ -31,18 +31,22 @@ def _reads(watch: Call) -> Iterator[Call]:
             yield dataclasses.replace(read, begin=begin)
 
 
-def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
-    reads: list[Call] = []
-    for watch in (call for call in calls if "notes" in call.answer):
-        own = list(_reads(watch))
+def judge_states(series: list[list[Call]], calls: list[Call], final: Final) -> Iterator[Finding]:
+    """Each series has the states that one watch or mirror has shown, as reads in their order."""
+    for own in series:
         counts = [int(read.answer["entries"][-1]["value"] or 0) for read in own]
         if counts != sorted(counts):
-            yield Finding("not linearizable", "a watch goes back to an earlier state", [watch])
-        reads += own
+            yield Finding("not linearizable", "a later state is followed by an earlier one", own)
+    reads = [read for own in series for read in own]
     # Each further read of one state would double Porcupine's search.
     latest = {str((read.fields, read.ok)): read for read in sorted(reads, key=lambda r: r.begin)}
     writes = [call for call in calls if call.op == "transact"]
     yield from transfers.judge([*writes, *latest.values()], final)
+
+
+def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
+    series = [list(_reads(call)) for call in calls if "notes" in call.answer]
+    return judge_states(series, calls, final)
 
 
 WORKLOAD = Workload(1, turn, judge, ("watch",))

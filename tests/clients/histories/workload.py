@@ -1,5 +1,6 @@
 """What a workload is, and what it may use. Each file `*_workload.py` has one, as WORKLOAD."""
 
+import contextlib
 import importlib
 import random
 from pathlib import Path
@@ -31,6 +32,9 @@ class Caller(Protocol):
 
     def end_with_notes(self, request_id: int) -> None:
         """Like end(), and records the whole request once more, with its `notes` as the answer."""
+
+    def own_client(self) -> contextlib.AbstractContextManager[None]:
+        """Within this block, calls use a new client, which is closed at its end."""
 
 
 WRITES = ("put", "delete", "increment", "batch", "transact", "transfer", "function")

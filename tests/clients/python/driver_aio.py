@@ -161,13 +161,13 @@ class Request:
             wire.send(self._request, note=wire.update(update))
 
     async def mirror(
-        self, prefix: bytes, atomic: bool = False, record_updates: bool = False, timeout: Any = None
+        self, prefix: bytes, record_updates: bool = False, timeout: Any = None, **options: Any
     ) -> None:
         def record(changes: dict[bytes, bytes | None]) -> None:
             updates[self._name].append(wire.mirror_update(changes, mirrors.get(self._name)))
 
         on_update = record if record_updates else None
-        mirrors[self._name] = await self._client.mirror(prefix, atomic=atomic, on_update=on_update)
+        mirrors[self._name] = await self._client.mirror(prefix, on_update=on_update, **options)
 
     async def mirror_updates(self) -> Json:
         return wire.take_all(updates[self._name])

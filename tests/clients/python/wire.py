@@ -166,7 +166,9 @@ def outcome(answer: kvd.Outcome) -> Json:
 
 def update(news: kvd.Update) -> Json:
     events = [
-        {"kind": each.kind, "renewal": each.renewal} | _versioned(each) for each in news.events
+        {"kind": each.kind, "catching_up": each.catching_up, "renewal": each.renewal}
+        | _versioned(each)
+        for each in news.events
     ]
     return {"events": events, "caught_up": news.caught_up, "resume": text(news.resume)}
 

@@ -281,6 +281,7 @@ const watch: Handler = async (client, request, call) => {
     for await (const update of updates) {
       const events = update.events.map((event) => ({
         kind: event.kind,
+        catching_up: event.catchingUp,
         renewal: event.renewal,
         ...entry(event),
       }));

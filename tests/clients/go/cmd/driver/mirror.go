@@ -43,15 +43,12 @@ func entriesOf(mirror *kvd.Mirror) []object {
 }
 
 func (c *call) mirror(ctx context.Context, client *kvd.Client) error {
-	open, options := client.Mirror, kvd.MirrorOptions{}
-	if c.isAtomic() {
-		open = client.AtomicMirror
-	}
+	var options kvd.MirrorOptions
 	if c.RecordUpdates {
 		updateLogs.set(c.Client, &updateLog{updates: []object{}})
 		options.OnUpdate = kvd.OnChanges(updateLogs.get(c.Client).add)
 	}
-	mirror, err := open(ctx, string(c.Prefix), options)
+	mirror, err := client.Mirror(ctx, string(c.Prefix), options, c.readOptions()...)
 	mirrors.set(c.Client, mirror)
 	return err
 }

@@ -238,6 +238,7 @@ func (c *call) watch(client *kvd.Client) error {
 		for _, event := range update.Events {
 			events = append(events, encode(event.Entry))
 			events[len(events)-1]["kind"] = event.Kind.String()
+			events[len(events)-1]["catching_up"] = event.CatchingUp
 			events[len(events)-1]["renewal"] = event.Renewal
 		}
 		c.print("note",
