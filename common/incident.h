@@ -22,6 +22,7 @@ struct Incident {
     kConnectionLimit = 4,
     kNoInodes = 5,
     kDuplicateName = 6,
+    kSnapshotLimit = 7,
   };
 
   Kind kind = Kind::kCrash;

@@ -13,6 +13,8 @@ constexpr Duration kLeastOngoing = std::chrono::seconds(15);
 // The source of a state repeats it about once a second.
 constexpr Duration kStateRemembered = std::chrono::seconds(5);
 
+constexpr Duration kSnapshotLimitRemembered = std::chrono::minutes(1);
+
 // A busy machine causes shorter pauses and suspicions, and now and then a few of this length.
 constexpr Duration kShortestOutage = std::chrono::milliseconds(500);
 constexpr Duration kReportedFromPaused = std::chrono::seconds(3);
@@ -22,6 +24,11 @@ constexpr Duration kAftermathOfPause = std::chrono::seconds(2);
 
 bool IsStateKind(Incident::Kind kind) {
   return kind > Incident::Kind::kBrokenLink;
+}
+
+Duration TimeToRemember(Incident::Kind kind) {
+  if (kind == Incident::Kind::kSnapshotLimit) return kSnapshotLimitRemembered;
+  return IsStateKind(kind) ? kStateRemembered : kSeriesRemembered;
 }
 
 }  // namespace
@@ -40,7 +47,7 @@ void Incidents::Note(const Incident& incident, Instant at, Duration paused) {
   series->paused += paused;
   ++series->incident.count;
   series->last_at = at;
-  series->forgotten_at = at + (IsStateKind(incident.kind) ? kStateRemembered : kSeriesRemembered);
+  series->forgotten_at = at + TimeToRemember(incident.kind);
 }
 
 void Incidents::OnBeat(Duration late_by, Instant now) {
@@ -57,6 +64,12 @@ void Incidents::OnReached(NodeId peer, const std::string& name, Instant now) {
   const auto lost = broken_from_.extract(peer);
   if (!lost || now < lost.mapped() || lost.mapped() < resumed_at_ + kAftermathOfPause) return;
   Note({.kind = Incident::Kind::kBrokenLink, .node = name}, now);
+}
+
+void Incidents::SetDisplacedSnapshots(uint64_t total, Instant now) {
+  if (total <= displaced_snapshots_) return;
+  displaced_snapshots_ = total;
+  Note({.kind = Incident::Kind::kSnapshotLimit}, now);
 }
 
 void Incidents::ForgetPeer(NodeId peer) {

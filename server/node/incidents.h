@@ -5,12 +5,14 @@
 // Crashes, pauses and broken links are reported from their third time on, until 15 minutes have
 // passed without one. They count as ongoing for three times their average distance, and at least
 // 15 s. After crashes at 0, 10 and 20 s, that is until 50 s. The other kinds are states, which are
-// reported for as long as their source repeats them.
+// reported for as long as their source repeats them. A node counts as being at its limit of
+// snapshots for a minute after it has dropped one, because abandoned snapshots last that long.
 //
 // Pure. Threading: confined to the node.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -37,6 +39,9 @@ class Incidents {
   void OnRestarted(NodeId peer) { broken_from_.erase(peer); }
   void OnReached(NodeId peer, const std::string& name, Instant now);
 
+  // All shards together have dropped `total` snapshots for lack of memory since the node started.
+  void SetDisplacedSnapshots(uint64_t total, Instant now);
+
   // `peer` is no member any more, perhaps because the second process of its name has replaced it.
   void ForgetPeer(NodeId peer);
 
@@ -54,6 +59,7 @@ class Incidents {
   std::vector<Series> series_;
   std::map<NodeId, Instant> broken_from_;  // For each lost peer, from when its loss counts.
   Instant resumed_at_ = Instant::min();    // When this node's latest pause ended.
+  uint64_t displaced_snapshots_ = 0;
 };
 
 }  // namespace kvd::node

@@ -31,6 +31,12 @@ bool OfferReads(DiskJobs& jobs, const std::function<void(Node::Reads&)>& answer)
   return has_answered;
 }
 
+uint64_t DisplacedSnapshotsOf(const KeptCuts& cuts) {
+  Counts counts;
+  cuts.AddTo(counts);
+  return counts.range_snapshots_displaced;
+}
+
 }  // namespace
 
 Node::Node(Options options, Instant now)
@@ -99,6 +105,9 @@ Effects Node::TakeEffects(const std::function<void(Reads&)>& answer_at_once) {
   if (parts.watches.recent.is_recording()) {
     for (partition::ApplyJob& job : parts.effects.applies) job.is_watched = true;
   }
+  parts.incidents.SetDisplacedSnapshots(
+      DisplacedSnapshotsOf(parts.cuts) + parts.context.other_shards.displaced_snapshots,
+      parts.context.now);
   parts.backlog.Add(parts.effects);
   parts.outbox.Send();
   for (const auto& [peer, frame] : parts.effects.frames)
@@ -163,7 +172,8 @@ ShardUsage Node::usage() const {
           .retained_log_bytes = parts_->retention.retained_bytes(),
           .catch_up_bytes = parts_->log_sender.fullest_window_bytes(),
           .scan_bytes = parts_->scans.gatherer.accepted().bytes,
-          .scan_entries = parts_->scans.gatherer.accepted().entries};
+          .scan_entries = parts_->scans.gatherer.accepted().entries,
+          .displaced_snapshots = DisplacedSnapshotsOf(parts_->cuts)};
 }
 
 void Node::OnIncarnationsStored(Instant now) {

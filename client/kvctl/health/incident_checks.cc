@@ -14,6 +14,7 @@ namespace {
 
 // The formats of `what` and `next`, in the order of Incident::Kind. {0} is the node, {1} and {2}
 // are the incident's `node` and `detail`, {3} says how often and when, and {4} names the log.
+// The limit of snapshots has a check of its own.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kIncidentTexts = {{
     {"{0} has crashed {3}",
      "find why {0} ends ({4}; dmesg for a lack of memory), then restart it in order"},
@@ -68,6 +69,21 @@ void CheckIncidents(const Survey& survey, const client::NodeStatus& node, Health
   }
 }
 
+// This is only advice, because such a node refuses nobody. The limit is a state of the running
+// process, so the last report of an absent node is ignored.
+void CheckSnapshotLimit(const Survey& /*survey*/, const client::NodeStatus& node, Health& health) {
+  if (!Reports(node)) return;
+  const std::vector<Incident>& incidents = node.load->incidents;
+  if (std::ranges::count(incidents, Incident::Kind::kSnapshotLimit, &Incident::kind) == 0) return;
+  health.AddAdvice(
+      {.node = node.name,
+       .what = fmt::format("{} is at its limit of snapshots", node.name),
+       .meaning = "it drops the longest idle ones, so a scan that pauses may fail",
+       .next = fmt::format("let programs close the scans and snapshots that they leave unfinished, "
+                           "or raise limits.max_inflight_bytes of {}",
+                           node.name)});
+}
+
 Finding LargePacketsLost(const std::string& from, const std::string& to) {
   return {.what = fmt::format("large packets do not pass between {} and {}", from, to),
           .meaning = "large writes time out, unless a firewall only stops new connections",
@@ -92,6 +108,7 @@ void CheckLargePackets(const Survey& survey, Health& health) {
 
 HealthChecks IncidentChecks() {
   return {{"stability", CheckScope::kStatus, ForEachMember<CheckIncidents>},
+          {"snapshots", CheckScope::kDoctor, ForEachMember<CheckSnapshotLimit>},
           {"network", CheckScope::kStatus, CheckLargePackets}};
 }
 

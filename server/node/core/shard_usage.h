@@ -20,13 +20,14 @@ struct ShardUsage {
   uint64_t catch_up_bytes = 0;        // Of old entries in flight, to the peer that has most.
   uint64_t scan_bytes = 0;            // Of the pages that are being gathered, at most.
   uint64_t scan_entries = 0;          // Of the same pages.
+  uint64_t displaced_snapshots = 0;   // How many were dropped for lack of memory. It only grows.
 };
 
 inline constexpr std::array kAmounts = {
     &ShardUsage::request_bytes,   &ShardUsage::recorded_event_bytes,
     &ShardUsage::unapplied_bytes, &ShardUsage::retained_log_bytes,
     &ShardUsage::catch_up_bytes,  &ShardUsage::scan_bytes,
-    &ShardUsage::scan_entries};
+    &ShardUsage::scan_entries,    &ShardUsage::displaced_snapshots};
 static_assert(sizeof(ShardUsage) == kAmounts.size() * sizeof(uint64_t), "list every amount");
 
 }  // namespace kvd::node

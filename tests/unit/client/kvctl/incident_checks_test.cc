@@ -74,7 +74,7 @@ TEST_F(IncidentChecksTest, ABrokenLinkIsNamedOnceAndOnlyIfBothEndsReportIt) {
 
 TEST_F(IncidentChecksTest, ASecondProcessIsNamedOnceAndANewerKindNotAtAll) {
   for (const size_t by : {1, 2}) Report(by, Incident::Kind::kDuplicateName, "n3").detail = "h:1";
-  Report(3, static_cast<Incident::Kind>(7));
+  Report(3, static_cast<Incident::Kind>(99));
   EXPECT_THAT(Said(), ElementsAre("a second process, at h:1, has the name n3"));
 }
 
@@ -83,6 +83,25 @@ TEST_F(IncidentChecksTest, TheAdviceTellsASecondProcessFromTheRealOne) {
   Report(1, Incident::Kind::kDuplicateName, "n3").detail = "h:1";
   EXPECT_THAT(CheckHealth(survey_, CheckScope::kStatus).next_steps(),
               ElementsAre(::testing::HasSubstr("whose log says \"name n3 is in use\"")));
+}
+
+TEST_F(IncidentChecksTest, ALimitOfSnapshotsIsOnlyAdviceOfTheDoctorAboutARunningNode) {
+  const auto advice = [this] {
+    std::vector<std::string> said;
+    for (const Finding& each : Diagnose(survey_)) {
+      if (each.subject != "snapshots") continue;
+      EXPECT_EQ(each.grade, Finding::Grade::kAdvice);
+      said.push_back(each.what);
+    }
+    return said;
+  };
+  Report(2, Incident::Kind::kSnapshotLimit);
+  EXPECT_THAT(advice(), ElementsAre("n2 is at its limit of snapshots"));
+  EXPECT_THAT(Said(), IsEmpty());
+  EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kHealthy);
+  EXPECT_EQ(StateIn(CheckScope::kReady), Health::State::kHealthy);
+  survey_.status.nodes[1].state = client::NodeState::kDown;
+  EXPECT_THAT(advice(), IsEmpty());
 }
 
 TEST_F(IncidentChecksTest, NonsenseAgesDoNotOverflow) {

@@ -93,6 +93,8 @@ class NodeIncidentsTest : public ::testing::Test {
         return fmt::format("{} breaks {}", incident.count, incident.node);
       case Incident::Kind::kDuplicateName:
         return fmt::format("second {} at {}", incident.node, incident.detail);
+      case Incident::Kind::kSnapshotLimit:
+        return "snapshot limit";
       default:
         return incident.kind == Incident::Kind::kConnectionLimit ? "full" : "other";
     }
@@ -149,6 +151,14 @@ TEST_F(NodeIncidentsTest, AStateIsShownEverywhereUntilItIsNotRepeated) {
   world_.at(kN2).OnConnectionLimit(world_.now());
   EXPECT_THAT(Of(kN2), ElementsAre("full"));
   world_.Pass(5s);
+  EXPECT_THAT(Of(kN2), IsEmpty());
+}
+
+TEST_F(NodeIncidentsTest, TheSnapshotLimitIsShownForAMinuteAfterAnyShardHasDroppedASnapshot) {
+  world_.at(kN2).SetUsageOfOtherShards({.displaced_snapshots = 1});
+  world_.Pass(55s);
+  EXPECT_THAT(Of(kN2), ElementsAre("snapshot limit"));
+  world_.Pass(10s);
   EXPECT_THAT(Of(kN2), IsEmpty());
 }
 

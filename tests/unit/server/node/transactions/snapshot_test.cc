@@ -240,6 +240,9 @@ TEST_F(CrowdedSnapshotsTest, AbandonedOnesRefuseNobodyAndDisplaceNeitherACutNorO
   EXPECT_GT(counts.range_snapshots, 100U);
   EXPECT_GT(counts.range_snapshots_displaced, 100U);
   EXPECT_LE(counts.range_snapshot_bytes, 512U << 10U);
+  const std::vector<Incident> incidents =
+      world_.at(kN1).ViewCluster(world_.now()).nodes.at(0).load.value().incidents;
+  EXPECT_EQ(incidents.at(0).kind, Incident::Kind::kSnapshotLimit);
 }
 
 }  // namespace
