@@ -5,7 +5,7 @@ kvd_module(server/partition
           event_batch.cc history.cc phase.cc phase_applier.cc removals.cc recovery/rescue.cc transactions.cc
           parts/audit.cc reads/difference.cc edit.cc parts/ledger.cc recovery/part_rescue.cc
           part_space.cc parts/part_table.cc reads/parts_view.cc parts/trash.cc reads/parts_read.cc
-          reads/read_bound.cc
+          reads/count_read.cc reads/read_bound.cc
           reads/key_lookup.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)

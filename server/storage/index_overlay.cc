@@ -69,4 +69,13 @@ StatusOr<std::optional<StoredValue>> IndexOverlay::Get(const IndexEntry& entry, 
   return found->second;
 }
 
+void IndexOverlay::PeekHeads(std::span<const IndexEntry> entries,
+                             std::span<KnownHead> heads) const {
+  below_->PeekHeads(entries, heads);
+  for (size_t i = 0; i < entries.size(); ++i) {
+    const auto found = rows_.find(entries[i]);
+    if (found != rows_.end()) heads[i].emplace(HeadOf(found->second));
+  }
+}
+
 }  // namespace kvd::storage

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -40,6 +41,11 @@ class IndexOverlay final : public IndexReader {
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
                                                          Cache cache) const override;
   [[nodiscard]] uint64_t hits() const override { return hits_ + below_->hits(); }
+  void PeekHeads(std::span<const IndexEntry> entries, std::span<KnownHead> heads) const override;
+  [[nodiscard]] std::optional<AppliedRecord> VisitCached(PartitionId partition,
+                                                         CachedVisitor visit) const override {
+    return below_->VisitCached(partition, visit);
+  }
 
  private:
   struct Name {

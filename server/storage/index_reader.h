@@ -11,8 +11,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "common/key_range.h"
 #include "common/status.h"
 #include "server/storage/store.h"
@@ -57,6 +59,22 @@ class IndexReader {
 
   // How many calls of Get() were answered from memory.
   [[nodiscard]] virtual uint64_t hits() const { return 0; }
+
+  // Looks up the metadata of many entries at once, but only in memory. It sets `heads[i]` if it
+  // knows what Get() would find for `entries[i]`, and leaves the other elements as they are.
+  using KnownHead = std::optional<std::optional<StoredHead>>;
+  virtual void PeekHeads(std::span<const IndexEntry> /*entries*/,
+                         std::span<KnownHead> /*heads*/) const {}
+
+  // Visits all keys of a partition in no particular order, if all of them are in memory. They are
+  // those of the returned record, which may be later than Applied(). If it returns nullopt, the
+  // visited keys mean nothing. `visit` gets the time of that record, and must not take a lock.
+  using CachedVisitor =
+      absl::FunctionRef<void(std::string_view key, const StoredHead& head, UnixMillis time)>;
+  [[nodiscard]] virtual std::optional<AppliedRecord> VisitCached(PartitionId /*partition*/,
+                                                                 CachedVisitor /*visit*/) const {
+    return std::nullopt;
+  }
 };
 
 }  // namespace kvd::storage

@@ -167,6 +167,14 @@ const AppliedRecord* StoreMemory::UnchangedApplied(PartitionId partition, uint64
   return kept->second.applied ? &*kept->second.applied : nullptr;
 }
 
+const ValueTable* StoreMemory::UnchangedTable(PartitionId partition, Generation generation,
+                                              uint64_t since) const {
+  const auto kept = partitions_.find(partition);
+  if (kept == partitions_.end() || kept->second.changed_at > since) return nullptr;
+  const auto table = kept->second.values.find(generation);
+  return table == kept->second.values.end() ? nullptr : &table->second;
+}
+
 void StoreMemory::Bypass(PartitionId partition) {
   Of(partition).changed_at = std::numeric_limits<uint64_t>::max();
 }

@@ -91,6 +91,10 @@ class StoreMemory {
   // The applied record; nullptr if it is not in memory, or if HasChanged().
   [[nodiscard]] const AppliedRecord* UnchangedApplied(PartitionId partition, uint64_t since) const;
 
+  // The table of a generation; nullptr if it is not in memory, or if HasChanged().
+  [[nodiscard]] const ValueTable* UnchangedTable(PartitionId partition, Generation generation,
+                                                 uint64_t since) const;
+
   // Call these before and after a partition is changed directly in the backing store. Forget()
   // empties its cache.
   void Bypass(PartitionId partition);

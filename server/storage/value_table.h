@@ -116,6 +116,10 @@ class ValueTable {
   void EvictNewLargeRows(uint64_t bytes);
   void ForgetHeads();
 
+  // Starts to load what Find() reads first into the CPU's cache.
+  void Prefetch(std::string_view key) const { index_.prefetch(key); }
+
+  [[nodiscard]] std::span<const OwnedRow> rows() const { return rows_; }
   [[nodiscard]] std::span<const OwnedRow> dirty() const { return std::span(rows_).subspan(clean_); }
   [[nodiscard]] uint64_t dirty_bytes() const { return dirty_bytes_; }
   [[nodiscard]] bool empty() const { return rows_.empty(); }

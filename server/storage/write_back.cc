@@ -134,7 +134,60 @@ class WriteBackStore::CachedIndex final : public IndexReader {
 
   [[nodiscard]] uint64_t hits() const override { return hits_; }
 
+  void PeekHeads(std::span<const IndexEntry> entries, std::span<KnownHead> heads) const override {
+    for (uint32_t shard = 0; shard < views_.size(); ++shard)
+      PeekHeadsOfShard(shard, entries, heads);
+  }
+
+  // The cache has all keys of a partition if it has as many as the partition has counted.
+  [[nodiscard]] std::optional<AppliedRecord> VisitCached(PartitionId partition,
+                                                         CachedVisitor visit) const override {
+    Shard& shard = store_.ShardOf(partition);
+    const absl::ReaderMutexLock lock(&shard.mu);
+    const uint64_t now = shard.memory.changes();
+    const AppliedRecord* applied = shard.memory.UnchangedApplied(partition, now);
+    if (applied == nullptr || !applied->size_estimate.all) return std::nullopt;
+    const uint64_t keys = applied->size_estimate.all->keys;
+    const ValueTable* table = shard.memory.UnchangedTable(partition, applied->generation, now);
+    const auto rows = table != nullptr ? table->rows() : std::span<const ValueTable::OwnedRow>();
+    if (rows.size() < keys || VisitRows(rows, applied->time, visit) != keys) return std::nullopt;
+    return *applied;
+  }
+
  private:
+  // Returns the number of keys that it has visited. Other rows record that a key is absent.
+  static uint64_t VisitRows(std::span<const ValueTable::OwnedRow> rows, UnixMillis time,
+                            CachedVisitor visit) {
+    constexpr size_t kAhead = 8;
+    uint64_t keys = 0;
+    for (size_t i = 0; i < rows.size(); ++i) {
+      if (i + kAhead < rows.size()) __builtin_prefetch(rows[i + kAhead].get());
+      const std::optional<StoredHead> head = rows[i]->head();
+      if (!head) continue;
+      visit(rows[i]->key(), *head, time);
+      ++keys;
+    }
+    return keys;
+  }
+
+  // The first pass starts to load the slots of all keys, so that the CPU waits for them together.
+  void PeekHeadsOfShard(uint32_t shard, std::span<const IndexEntry> entries,
+                        std::span<KnownHead> heads) const {
+    const ShardView& view = views_[shard];
+    std::vector<std::pair<size_t, const ValueTable*>> lookups;
+    lookups.reserve(entries.size());
+    const absl::ReaderMutexLock lock(&view.shard->mu);
+    for (size_t i = 0; i < entries.size(); ++i) {
+      const auto& [key, partition, generation] = entries[i];
+      if (store_.ShardNumberOf(partition) != shard) continue;
+      const auto* table = view.shard->memory.UnchangedTable(partition, generation, view.changes);
+      if (table == nullptr) continue;
+      table->Prefetch(key);
+      lookups.emplace_back(i, table);
+    }
+    for (const auto& [i, table] : lookups) heads[i] = table->FindHead(entries[i].key);
+  }
+
   const WriteBackStore& store_;
   const std::unique_ptr<IndexReader> behind_;
   const std::vector<ShardView> views_;

@@ -194,7 +194,8 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
             .accepts_parts = request.accepts_parts,
             .wants_stamp = request.wants_stamp,
             .wants_only_keys = request.wants_stamp && request.want == ScanWant::kKeys,
-            .atomic = request.atomic};
+            .atomic = request.atomic,
+            .keeps_listed_keys = request.keeps_listed_keys};
   if (request.backup) {
     scan.query.view = HeldSnapshot();
     scan.query.subject = *request.backup;

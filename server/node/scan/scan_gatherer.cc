@@ -45,7 +45,9 @@ void PrepareForClient(Scan scan, const topology::Topology& cluster, ScanPage& pa
   if (!scan.query.lists_keys()) PinIndex(scan.query.view, page.index);
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
   if (scan.query.parts() != nullptr) page.next = PartsToken(scan, page);
-  if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
+  if (scan.query.want == ScanWant::kCount && !scan.keeps_listed_keys) {
+    page.count += std::exchange(page.entries, {}).size();
+  }
 }
 
 uint64_t MemoryOfScan(const Scan& scan) {

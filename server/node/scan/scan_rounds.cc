@@ -87,7 +87,12 @@ void ScanRounds::ReadHere(std::vector<uint64_t> pages, Confirmation confirmed) {
   }
   Round round{pages, pages.size(), context_.topology->partitions(), *std::move(peers),
               std::exchange(asking_bounds_, {})};
-  reader_.ReadOwn(BatchOf(round, std::move(confirmed.here)), std::move(confirmed.times));
+  ScanBatch own = BatchOf(round, std::move(confirmed.here));
+  if (round.peers.empty()) {
+    // These pages are merged with no others, so a count need not list its keys.
+    for (ScanBatch::Page& page : own.pages) page.query.want = pages_.at(page.id).query.want;
+  }
+  reader_.ReadOwn(std::move(own), std::move(confirmed.times));
   reading_.emplace(pages.back(), std::move(round));
 }
 

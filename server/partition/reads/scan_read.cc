@@ -13,6 +13,7 @@
 #include "common/hash.h"
 #include "common/reserved_keys.h"
 #include "server/partition/mutate.h"
+#include "server/partition/reads/count_read.h"
 #include "server/partition/reads/parts_view.h"
 #include "server/partition/rules.h"
 #include "server/partition/transactions.h"
@@ -45,18 +46,6 @@ constexpr uint64_t kSampledMisses = 4;
 constexpr uint32_t kUsualPage = 1000;
 constexpr size_t kQuickSeeks = 32;
 
-const IndexView::Partition* FindPartition(const IndexView& view, const storage::IndexEntry& entry) {
-  const std::vector<IndexView::Partition>& all = view.partitions;
-  const uint32_t number = entry.partition.value;
-  const bool is_in_place = number < all.size() && all[number].id == entry.partition;
-  const auto found =
-      is_in_place ? all.begin() + number
-                  : std::ranges::lower_bound(all, entry.partition, {}, &IndexView::Partition::id);
-  const bool is_wanted =
-      found != all.end() && found->id == entry.partition && found->generation == entry.generation;
-  return is_wanted ? &*found : nullptr;
-}
-
 // The number of uncached lookups that cost as much as a seek in every partition.
 uint64_t FewLookups(const IndexView& view) {
   return kLookupsPerSeek * view.partitions.size();
@@ -77,8 +66,7 @@ StatusOr<std::optional<uint64_t>> CountIfAffordable(const IndexView& view, const
   uint64_t entries = 0;
   uint64_t patience = kEntriesPerSeek * view.partitions.size() / 4;
   const auto count = [&](const storage::IndexEntry& entry) {
-    return FindPartition(view, entry) != nullptr ? ++entries < std::min(expected, most + 1)
-                                                 : --patience > 0;
+    return view.Find(entry) != nullptr ? ++entries < std::min(expected, most + 1) : --patience > 0;
   };
   KVD_ASSIGN_OR_RETURN(const bool is_whole,
                        view.reader->Visit(query.range, query.direction, count));
@@ -184,7 +172,7 @@ class PageReader {
     bool is_dear = false;
     uint64_t patience = kEntriesPerSeek * indexed.size();
     const auto visit = [&](const storage::IndexEntry& entry) -> StatusOr<bool> {
-      const IndexView::Partition* of = FindPartition(view, entry);
+      const IndexView::Partition* of = view.Find(entry);
       if (of == nullptr || IsMessageKey(entry.key)) return --patience > 0;
       const uint64_t misses = lookups - (view.reader->hits() - earlier_hits);
       is_dear = if_cached && misses >= kSampledMisses && expected > FewLookups(view) &&
@@ -402,6 +390,26 @@ StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store, cons
   return read;
 }
 
+StatusOr<ScanRead> ReadThroughView(const storage::Store& store, const IndexView& view,
+                                   const ScanQuery& query, std::span<const ScanSource> sources,
+                                   const ScanPace& pace) {
+  uint64_t expected = ExpectedEntries(view, query);
+  for (const bool if_cached : {true, false}) {
+    if (view.partitions.empty()) break;
+    PageReader reader(query, pace);
+    KVD_ASSIGN_OR_RETURN(const auto lookups, reader.Read(view, expected, if_cached));
+    if (lookups == PageReader::Lookups::kFruitless) break;
+    if (lookups == PageReader::Lookups::kDone)
+      return ReadRest(std::move(reader), store, query, sources, view.partitions);
+    KVD_ASSIGN_OR_RETURN(const auto entries, CountIfAffordable(view, query, expected));
+    if (!entries) break;
+    expected = *entries;
+  }
+  const bool is_quick = !view.is_slow && sources.size() <= kQuickSeeks && query.limit <= kUsualPage;
+  if (query.only_if_quick && !is_quick) return ScanRead();
+  return ReadRest(PageReader(query, pace), store, query, sources, {});
+}
+
 }  // namespace
 
 StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery& query,
@@ -428,24 +436,29 @@ StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery
   return view;
 }
 
+const IndexView::Partition* IndexView::Find(const storage::IndexEntry& entry) const {
+  const std::vector<Partition>& all = partitions;
+  const uint32_t number = entry.partition.value;
+  const bool is_in_place = number < all.size() && all[number].id == entry.partition;
+  const auto found = is_in_place
+                         ? all.begin() + number
+                         : std::ranges::lower_bound(all, entry.partition, {}, &Partition::id);
+  const bool is_wanted =
+      found != all.end() && found->id == entry.partition && found->generation == entry.generation;
+  return is_wanted ? &*found : nullptr;
+}
+
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
                             const ScanQuery& query, std::span<const ScanSource> sources,
                             const ScanPace& pace) {
-  uint64_t expected = ExpectedEntries(view, query);
-  for (const bool if_cached : {true, false}) {
-    if (view.partitions.empty()) break;
-    PageReader reader(query, pace);
-    KVD_ASSIGN_OR_RETURN(const auto lookups, reader.Read(view, expected, if_cached));
-    if (lookups == PageReader::Lookups::kFruitless) break;
-    if (lookups == PageReader::Lookups::kDone)
-      return ReadRest(std::move(reader), store, query, sources, view.partitions);
-    KVD_ASSIGN_OR_RETURN(const auto entries, CountIfAffordable(view, query, expected));
-    if (!entries) break;
-    expected = *entries;
+  if (query.want != ScanWant::kCount || sources.size() <= 1) {
+    return ReadThroughView(store, view, query, sources, pace);
   }
-  const bool is_quick = !view.is_slow && sources.size() <= kQuickSeeks && query.limit <= kUsualPage;
-  if (query.only_if_quick && !is_quick) return ScanRead();
-  return ReadRest(PageReader(query, pace), store, query, sources, {});
+  KVD_ASSIGN_OR_RETURN(auto counted, CountLongRange(view, query, sources, pace));
+  if (counted) return *std::move(counted);
+  ScanQuery listing = query;
+  listing.want = ScanWant::kKeys;
+  return ReadThroughView(store, view, listing, sources, pace);
 }
 
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,

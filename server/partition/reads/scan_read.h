@@ -94,6 +94,9 @@ struct IndexView {
   [[nodiscard]] static StatusOr<IndexView> Open(const storage::Store& store, const ScanQuery& query,
                                                 std::span<const ScanSource> sources);
 
+  // The partition that the entry belongs to; nullptr if that or its generation is not in the view.
+  [[nodiscard]] const Partition* Find(const storage::IndexEntry& entry) const;
+
   [[nodiscard]] bool ServesOtherQueries() const { return !reader || !reader->IsBoundToWindow(); }
 
   std::unique_ptr<storage::IndexReader> reader = {};  // Null if there is only one source.
@@ -108,7 +111,8 @@ struct IndexView {
                                           std::span<const ScanSource> sources,
                                           const ScanPace& pace);
 
-// REQUIRES: the range is not empty; `sources` is ascending, with at most one element for kCount.
+// A count of several sources may list its keys instead; see count_read.h.
+// REQUIRES: the range is not empty; `sources` is ascending; a count of a snapshot has one source.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                                           std::span<const ScanSource> sources,
                                           const ScanPace& pace);

@@ -239,13 +239,20 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   // A few keys are on one page of all partitions, which spares asking each partition. A count that
   // a commit checks goes on with such pages, because a check is made of them.
+  //
+  // A page of several partitions lists its keys instead of counting them if they may belong to
+  // different databases. A page of a single partition would count them all.
   void StartCount(const Words& /*words*/) {
     PrepareFirstPage();
+    if (request_.atomic && backend_.cluster().partitions > 1) {
+      request_.want = ScanWant::kCount;
+      request_.keeps_listed_keys = true;
+    }
     Fetch(&Walk::OnPageOfCount);
   }
 
   void OnPageOfCount(ScanPage& page) {
-    count_ += page.entries.size();
+    count_ += page.count + page.entries.size();
     if (page.next.empty()) return End(Reply::Integer(count_));
     if (is_recording()) return Fetch(&Walk::OnPageOfCount);
     if (!backend_.cluster().is_known()) return Fail(ClusterIsUnknown());

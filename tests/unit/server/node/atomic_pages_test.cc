@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/reserved_keys.h"
 #include "tests/unit/server/node/transactions/ranging.h"
 
 namespace kvd::node {
@@ -124,6 +125,20 @@ TEST_F(AtomicPagesTest, APageThatMeetsNoWriteNeedsNoLockAndNoOwner) {
   EXPECT_EQ(world_.at(kN3).CountsAt(world_.now()).forwards, forwards);
   EXPECT_EQ(Tries().accepted, 3U);
   EXPECT_EQ(Tries().retries, 0U);
+}
+
+TEST_F(AtomicPagesTest, ACountKeepsTheKeysOfSeveralDatabasesInItsPageIfItIsAskedTo) {
+  for (int i = 0; i < 300; ++i) PutNow("r/" + std::to_string(i), "v");
+  const ScanRequest request{.want = ScanWant::kCount, .keeps_listed_keys = true};
+  world_.Pass(2s);
+  const ScanPage counted = PageOf(AskAtomic(request));
+  EXPECT_TRUE(counted.is_atomic);
+  EXPECT_EQ(counted.count + counted.entries.size(), 302U);
+  PutNow(KeyInDatabase(1, "a"), "v");
+  const ScanPage listed = PageOf(AskAtomic(request));
+  EXPECT_EQ(listed.count, 0U);
+  EXPECT_EQ(listed.entries.size(), 303U);
+  EXPECT_EQ(PageOf(AskAtomic({.want = ScanWant::kCount})).count, 303U);
 }
 
 TEST_F(AtomicPagesTest, APlainOrStalePageDoesNotClaimToBeAtomic) {

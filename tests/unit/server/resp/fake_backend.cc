@@ -364,9 +364,17 @@ node::ScanPage FakeBackend::Page(const node::Scan& scan) const {
       --page.count;
       break;
     }
-    if (scan.query.want == node::ScanWant::kCount) continue;
     const bool has_version = scan.query.want != node::ScanWant::kKeys;
     page.entries.push_back({key, stored.value, has_version ? stored.version : 0});
+  }
+  // Like a node, this lists the keys of a count that may belong to different databases.
+  const auto is_reserved = [](const node::ScanEntry& entry) { return IsReservedKey(entry.key); };
+  const bool is_mixed =
+      !IsReservedKey(scan.query.range.start) && std::ranges::any_of(page.entries, is_reserved);
+  if (scan.query.want != node::ScanWant::kCount || (scan.keeps_listed_keys && is_mixed)) {
+    page.count = 0;
+  } else {
+    page.entries.clear();
   }
   return page;
 }
