@@ -183,6 +183,8 @@ class PageReader {
       if (!value) return --patience > 0;
       const storage::RangeRecord record = storage::RangeRecordOf(entry.key, *value);
       Step(record);
+      // A page that has to be atomic is discarded after a change, so it need not be long.
+      if (first_changed_ && read_.records >= kUsualPage) page_.CutBefore(record.key);
       if (page_.Reaches(record.key))
         Take({.partition = entry.partition, .bound = of->bound}, of->time, /*locks=*/nullptr,
              record, &value->value);

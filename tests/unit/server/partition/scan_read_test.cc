@@ -263,6 +263,15 @@ TEST_P(LongPageTest, ADefaultPageOfFewPartitionsIsQuickUnlessTheDiskIsSlow) {
   EXPECT_EQ(ReadPage(cached_, query, sources_, {})->records, 1001U);
 }
 
+TEST_P(LongPageTest, APageThatCannotBeAtomicEndsAtTheUsualLength) {
+  const ScanQuery query{.limit = 5000, .max_bytes = 100'000};
+  for (ScanSource& source : sources_) source.bound = ReadBound(4, nullptr);
+  const ScanPage page = ReadPage(cached_, query, sources_, {})->page;
+  EXPECT_FALSE(page.is_atomic);
+  EXPECT_EQ(page.entries.size(), 1000U);
+  EXPECT_EQ(page.next, keys_.at(1000));
+}
+
 INSTANTIATE_TEST_SUITE_P(KeysInARow, LongPageTest, ::testing::Values(1, 50, 6000));
 
 }  // namespace
