@@ -133,6 +133,21 @@ class Admin {
                                      std::optional<UnixMillis> report = std::nullopt,
                                      const ClaimOptions& options = {}) const;
 
+  // The three calls below return the state of the standby after the call. Below feature level 11,
+  // a cluster keeps only StandbyState::complete_at.
+  Result<StandbyState> GetStandbyState(const Standby& standby,
+                                       const ClaimOptions& options = {}) const;
+
+  // Stores the report of the standby's copy, unless its `sequence` is not above the stored one, or
+  // it begins an update during a pause. Its `is_paused` is ignored.
+  Result<StandbyState> ReportStandbyState(const Standby& standby, const StandbyState& report,
+                                          const ClaimOptions& options = {}) const;
+
+  // Keeps the copy from beginning an update for `duration`, at most a minute, so that the standby
+  // can be promoted between two updates. Zero ends the pause. Needs the right `admin`.
+  Result<StandbyState> PauseStandbyCopy(const Standby& standby, Duration duration,
+                                        const ClaimOptions& options = {}) const;
+
   // Has each replica of `partition`, which may be kSystemPartition, verify its files and read its
   // keys at the same log entry, and compares them. Returns within about a second: repeat the call
   // until the result is `done`. A further call begins anew. `run` is a random number, the same for

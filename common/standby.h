@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/clock.h"
 #include "common/uuid.h"
 
 namespace kvd {
@@ -28,6 +29,21 @@ struct Standby {
   }
 
   friend bool operator==(const Standby&, const Standby&) = default;
+};
+
+// How far the copy of a standby is, by its last report. The copy writes the changes of its source
+// in updates, and each update ends at a state that the source has had.
+struct StandbyState {
+  // The source's time up to which the standby has all changes. 0: it is not complete.
+  UnixMillis complete_at = 0;
+
+  // The number of the report. It is 0 if the copy or the cluster is too old to note updates.
+  uint64_t sequence = 0;
+
+  bool is_mid_update = false;  // The standby may have a part of the changes after `complete_at`.
+  bool is_paused = false;      // The copy may not begin an update, because a promotion is near.
+
+  friend bool operator==(const StandbyState&, const StandbyState&) = default;
 };
 
 // The gRPC metadata in which a copy's calls have its id, in decimal.

@@ -153,6 +153,21 @@ Activity::Row ActivityRowOf(const v1::GetActivityResponse::Row& row) {
   return {row.name(), ActivityRatesOf(row.rates()), row.source(), row.source_accesses()};
 }
 
+Result<StandbyState> CallStandbyProgress(Core& core, const Standby& standby,
+                                         v1::StandbyProgressRequest request,
+                                         const ClaimOptions& options) {
+  request.set_prefix(standby.prefix);
+  request.set_copy_id(standby.copy_id);
+  const auto reply =
+      core.Call(&v1::Admin::Stub::StandbyProgress, request,
+                {.persistent = true, .timeout = options.timeout, .stop = options.stop});
+  if (!reply.ok()) return reply.error();
+  return StandbyState{.complete_at = reply->response.complete_at_ms(),
+                      .sequence = reply->response.sequence(),
+                      .is_mid_update = reply->response.mid_update(),
+                      .is_paused = reply->response.paused()};
+}
+
 }  // namespace
 
 Admin::Admin(const Client& client) : core_(client.core_) {}
@@ -313,15 +328,31 @@ Result<uint32_t> Admin::SetStandby(const Standby& standby, const ClaimOptions& o
 
 Result<UnixMillis> Admin::StandbyProgress(const Standby& standby, std::optional<UnixMillis> report,
                                           const ClaimOptions& options) const {
+  const auto state = report ? ReportStandbyState(standby, {.complete_at = *report}, options)
+                            : GetStandbyState(standby, options);
+  if (!state.ok()) return state.error();
+  return state->complete_at;
+}
+
+Result<StandbyState> Admin::GetStandbyState(const Standby& standby,
+                                            const ClaimOptions& options) const {
+  return CallStandbyProgress(*core_, standby, {}, options);
+}
+
+Result<StandbyState> Admin::ReportStandbyState(const Standby& standby, const StandbyState& report,
+                                               const ClaimOptions& options) const {
   v1::StandbyProgressRequest request;
-  request.set_prefix(standby.prefix);
-  request.set_copy_id(standby.copy_id);
-  if (report) request.set_complete_at_ms(*report);
-  const auto reply =
-      core_->Call(&v1::Admin::Stub::StandbyProgress, request,
-                  {.persistent = true, .timeout = options.timeout, .stop = options.stop});
-  if (!reply.ok()) return reply.error();
-  return reply->response.complete_at_ms();
+  request.set_complete_at_ms(report.complete_at);
+  request.set_sequence(report.sequence);
+  request.set_mid_update(report.is_mid_update);
+  return CallStandbyProgress(*core_, standby, std::move(request), options);
+}
+
+Result<StandbyState> Admin::PauseStandbyCopy(const Standby& standby, Duration duration,
+                                             const ClaimOptions& options) const {
+  v1::StandbyProgressRequest request;
+  request.set_pause_ms(static_cast<uint64_t>(Milliseconds(duration)));
+  return CallStandbyProgress(*core_, standby, std::move(request), options);
 }
 
 Result<Verification> Admin::VerifyPartition(PartitionId partition, uint64_t run,

@@ -36,6 +36,7 @@ struct AccessRequestOf {
     return {.what = "copy to", .needs = kNeedsWrite, .range = &range};
   }
   AccessRequest operator()(const node::StandbyProgress& progress) const {
+    if (progress.pause) return {"promote a standby", kNeedsAdmin};
     if (!progress.complete_at) return {"look at a standby", {}};
     range = KeyRange::OfPrefix(progress.prefix);
     return {.what = "copy to", .needs = kNeedsWrite, .range = &range};

@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint8_t kCopyClaimsFormat = 1;
 constexpr uint8_t kCopyClaimsFormatWithProgress = 2;
+constexpr uint8_t kCopyClaimsFormatWithUpdates = 3;  // Needs Feature::kWholeUpdates.
 
 size_t UpstreamBytesOf(const CopyClaim& claim) {
   size_t bytes = 0;
@@ -81,17 +82,30 @@ CopyClaimTable::CopyClaimTable(std::string_view record, UnixMillis now) : now_(n
   if (record.empty()) return;
   ByteReader in(record);
   const auto format = in.U8();
-  const bool has_progress = format == kCopyClaimsFormatWithProgress;
+  const bool has_updates = format == kCopyClaimsFormatWithUpdates;
+  const bool has_progress = has_updates || format == kCopyClaimsFormatWithProgress;
   const bool is_known = has_progress || format == kCopyClaimsFormat;
-  for (uint64_t left = has_progress ? in.U64().value_or(0) : 0; left > 0 && in.ok(); --left) {
-    const uint64_t copy_id = in.U64().value_or(0);
-    progress_[copy_id] = in.U64().value_or(0);
-  }
+  if (has_progress) ReadProgress(in, has_updates);
   while (is_known && in.ok() && !in.exhausted()) {
     Entry entry{.claim = ReadCopyClaim(in), .renewed_at = in.U64().value_or(0)};
     if (std::chrono::abs(AgeOf(entry)) < CopyClaim::kLifetime) entries_.push_back(std::move(entry));
   }
   KVD_CHECK(is_known && in.ok(), "the system group holds claims of copies: " + Quoted(record));
+}
+
+// Like a claim, a pause that reaches too far was made before the clocks were set back.
+void CopyClaimTable::ReadProgress(ByteReader& in, bool has_updates) {
+  const UnixMillis latest_end =
+      now_ + static_cast<uint64_t>(Milliseconds(2 * StandbyProgress::kLongestPause));
+  for (uint64_t left = in.U64().value_or(0); left > 0 && in.ok(); --left) {
+    Progress& progress = progress_[in.U64().value_or(0)];
+    progress.complete_at = in.U64().value_or(0);
+    if (!has_updates) continue;
+    progress.sequence = in.U64().value_or(0);
+    progress.is_mid_update = in.U8() == 1;
+    const UnixMillis paused_until = in.U64().value_or(0);
+    if (now_ < paused_until && paused_until <= latest_end) progress.paused_until = paused_until;
+  }
 }
 
 std::optional<Refusal> CopyClaimTable::Apply(const ClaimCopy& asked) {
@@ -115,24 +129,45 @@ std::optional<Refusal> CopyClaimTable::Apply(const ClaimCopy& asked) {
   return std::nullopt;
 }
 
-std::optional<Refusal> CopyClaimTable::Record(const StandbyProgress& report,
+std::optional<Refusal> CopyClaimTable::Record(const StandbyProgress& asked,
                                               const topology::Standbys& held) {
-  if (auto refusal = held.RefuseIfBarred(report.copy_id)) return refusal;
-  const Standby* standby = held.Find(report.copy_id);
-  // The caller's rights were checked for the report's prefix.
-  if (standby == nullptr || standby->prefix != report.prefix) {
+  if (auto refusal = held.RefuseIfBarred(asked.copy_id)) return refusal;
+  const Standby* standby = held.Find(asked.copy_id);
+  // The caller's rights were checked for the request's prefix.
+  if (standby == nullptr || standby->prefix != asked.prefix) {
     return Refusal{.reason = Reason::kNotFound,
                    .message = fmt::format("the copy {} has no standby of {}; begin it first",
-                                          report.copy_id, Quoted(report.prefix))};
+                                          asked.copy_id, Quoted(asked.prefix))};
   }
   std::erase_if(progress_, [&](const auto& each) { return held.Find(each.first) == nullptr; });
-  progress_[report.copy_id] = *report.complete_at;
+  Progress& progress = progress_[asked.copy_id];
+  if (asked.pause) {
+    const auto pause_ms = static_cast<uint64_t>(Milliseconds(*asked.pause));
+    progress.paused_until = pause_ms == 0 ? 0 : now_ + pause_ms;
+  } else {
+    ApplyReport(asked, progress);
+  }
   return std::nullopt;
 }
 
-UnixMillis CopyClaimTable::ProgressOf(uint64_t copy_id) const {
+void CopyClaimTable::ApplyReport(const StandbyProgress& report, Progress& progress) {
+  const bool is_numbered = report.sequence != 0;
+  if (is_numbered && report.sequence <= progress.sequence) return;
+  const bool is_mid_update = is_numbered && report.is_mid_update;
+  if (is_mid_update && !progress.is_mid_update && progress.paused_until != 0) return;
+  progress.complete_at = *report.complete_at;
+  progress.sequence = report.sequence;
+  progress.is_mid_update = is_mid_update;
+}
+
+StandbyState CopyClaimTable::StateOf(uint64_t copy_id) const {
   const auto found = progress_.find(copy_id);
-  return found != progress_.end() ? found->second : 0;
+  if (found == progress_.end()) return {};
+  const Progress& progress = found->second;
+  return {.complete_at = progress.complete_at,
+          .sequence = progress.sequence,
+          .is_mid_update = progress.is_mid_update,
+          .is_paused = progress.paused_until != 0};
 }
 
 CopyClaims CopyClaimTable::Overlapping(std::string_view prefix) const {
@@ -148,11 +183,23 @@ CopyClaims CopyClaimTable::Overlapping(std::string_view prefix) const {
   return found;
 }
 
+// Uses the oldest format that can hold the table, so that the previous release can read it.
 std::string CopyClaimTable::Encode() const {
+  const bool has_updates = std::ranges::any_of(progress_, [](const auto& each) {
+    return each.second.sequence != 0 || each.second.paused_until != 0;
+  });
   ByteWriter out;
-  out.U8(progress_.empty() ? kCopyClaimsFormat : kCopyClaimsFormatWithProgress);
-  if (!progress_.empty()) out.U64(progress_.size());
-  for (const auto& [copy_id, complete_at] : progress_) out.U64(copy_id).U64(complete_at);
+  if (progress_.empty()) {
+    out.U8(kCopyClaimsFormat);
+  } else {
+    out.U8(has_updates ? kCopyClaimsFormatWithUpdates : kCopyClaimsFormatWithProgress);
+    out.U64(progress_.size());
+  }
+  for (const auto& [copy_id, progress] : progress_) {
+    out.U64(copy_id).U64(progress.complete_at);
+    if (!has_updates) continue;
+    out.U64(progress.sequence).U8(progress.is_mid_update ? 1 : 0).U64(progress.paused_until);
+  }
   for (const Entry& entry : entries_) {
     WriteCopyClaim(entry.claim, out);
     out.U64(entry.renewed_at);

@@ -14,9 +14,11 @@
 #include <string_view>
 #include <vector>
 
+#include "common/bytes.h"
 #include "common/clock.h"
 #include "common/copy_claim.h"
 #include "common/refusal.h"
+#include "common/standby.h"
 #include "server/node/core/admin.h"
 
 namespace kvd::node {
@@ -38,12 +40,12 @@ class CopyClaimTable {
   // Changes nothing if it refuses. REQUIRES: RefuseCopyClaim() accepts the claim.
   [[nodiscard]] std::optional<Refusal> Apply(const ClaimCopy& asked);
 
-  // Also forgets the progress of copies that `held` lacks. REQUIRES: the report has a time.
-  [[nodiscard]] std::optional<Refusal> Record(const StandbyProgress& report,
+  // Applies a report or a pause, by the rules in admin.proto. Also forgets the progress of copies
+  // that `held` lacks. REQUIRES: `asked` has exactly one of the two.
+  [[nodiscard]] std::optional<Refusal> Record(const StandbyProgress& asked,
                                               const topology::Standbys& held);
 
-  // 0: the copy is not known to be complete.
-  [[nodiscard]] UnixMillis ProgressOf(uint64_t copy_id) const;
+  [[nodiscard]] StandbyState StateOf(uint64_t copy_id) const;
 
   [[nodiscard]] CopyClaims Overlapping(std::string_view prefix) const;
   [[nodiscard]] std::string Encode() const;
@@ -54,11 +56,21 @@ class CopyClaimTable {
     UnixMillis renewed_at = 0;
   };
 
+  // The last accepted report of a copy, as in StandbyState, and the end of its pause.
+  struct Progress {
+    UnixMillis complete_at = 0;
+    uint64_t sequence = 0;
+    bool is_mid_update = false;
+    UnixMillis paused_until = 0;  // 0: the copy is not paused.
+  };
+
+  void ReadProgress(ByteReader& in, bool has_updates);
+  static void ApplyReport(const StandbyProgress& report, Progress& progress);
   [[nodiscard]] Duration AgeOf(const Entry& entry) const;
 
   UnixMillis now_;
   std::vector<Entry> entries_;
-  std::map<uint64_t, UnixMillis> progress_;  // By the id of the copy.
+  std::map<uint64_t, Progress> progress_;  // By the id of the copy.
 };
 
 }  // namespace kvd::node

@@ -124,11 +124,17 @@ struct SetStandby {
   friend bool operator==(const SetStandby&, const SetStandby&) = default;
 };
 
-// See kvd.v1.Admin.StandbyProgress. The response is Written, with the time as its version.
+// See kvd.v1.Admin.StandbyProgress. The response is a StandbyState. Without
+// Feature::kWholeUpdates it is Written, with the time as its version.
 struct StandbyProgress {
+  static constexpr Duration kLongestPause = std::chrono::minutes(1);
+
   std::string prefix;
   uint64_t copy_id = 0;
   std::optional<UnixMillis> complete_at = {};
+  uint64_t sequence = 0;
+  bool is_mid_update = false;
+  std::optional<Duration> pause = {};
 
   friend bool operator==(const StandbyProgress&, const StandbyProgress&) = default;
 };
@@ -206,11 +212,6 @@ struct Administer {
     return std::holds_alternative<ClaimCopy>(request) ||
            std::holds_alternative<StandbyProgress>(request) ||
            std::holds_alternative<ListCopyClaims>(request);
-  }
-
-  [[nodiscard]] bool is_of_standbys() const {
-    return std::holds_alternative<SetStandby>(request) ||
-           std::holds_alternative<StandbyProgress>(request);
   }
 
   friend bool operator==(const Administer&, const Administer&) = default;

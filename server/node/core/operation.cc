@@ -77,7 +77,10 @@ struct FitsTo {
   }
 
   bool operator()(const Administer& asked) const {
-    if (asked.is_of_standbys()) return std::holds_alternative<Written>(result);
+    if (std::holds_alternative<StandbyProgress>(asked.request)) {
+      return std::holds_alternative<StandbyState>(result) ||
+             std::holds_alternative<Written>(result);
+    }
     if (asked.is_of_copies()) return std::holds_alternative<CopyClaims>(result);
     if (asked.is_setting()) return std::holds_alternative<Written>(result);
     if (std::holds_alternative<VerifyPartition>(asked.request)) {

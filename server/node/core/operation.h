@@ -96,7 +96,7 @@ inline constexpr uint64_t kOverheadPerKey = 512;
 // CopyClaims, VerifyPartition with a Verification, and other admin requests with Jobs.
 using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
                             ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims, Verification,
-                            FoundParts, RangesRead>;
+                            FoundParts, StandbyState, RangesRead>;
 
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Part> parts);

@@ -212,6 +212,20 @@ std::optional<Refusal> RefuseMalformedPreference(const OwnerPreference& preferen
   return BadRequest("zone", "both a node and a zone are preferred; give one of them");
 }
 
+std::optional<Refusal> RefuseStandbyProgress(const StandbyProgress& progress) {
+  if (progress.complete_at > partition::kLatestTime) {
+    return BadRequest("complete_at_ms", "complete_at_ms is no Unix time in milliseconds");
+  }
+  if (progress.pause > StandbyProgress::kLongestPause) {
+    return BadRequest("pause_ms",
+                      "a copy is paused for at most a minute; renew the pause if needed");
+  }
+  if (progress.pause && progress.complete_at) {
+    return BadRequest("pause_ms", "a pause cannot be combined with a report; send two requests");
+  }
+  return RefuseCopyClaim({.prefix = progress.prefix});
+}
+
 std::optional<Refusal> RefuseNames(const Administer& asked) {
   constexpr size_t kLongestAsker = 128;
   if (const auto* plan = std::get_if<PlanChange>(&asked.request)) {
@@ -233,10 +247,7 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
     return RefuseMalformedStandby(set->standby);
   }
   if (const auto* progress = std::get_if<StandbyProgress>(&asked.request)) {
-    if (progress->complete_at > partition::kLatestTime) {
-      return BadRequest("complete_at_ms", "complete_at_ms is no Unix time in milliseconds");
-    }
-    return RefuseCopyClaim({.prefix = progress->prefix});
+    return RefuseStandbyProgress(*progress);
   }
   if (const auto* copy = std::get_if<ClaimCopy>(&asked.request))
     return RefuseCopyClaim(copy->claim);

@@ -5,17 +5,28 @@
 #include <utility>
 #include <variant>
 
+#include "common/features.h"
 #include "server/node/cluster/copy_claim_table.h"
 
 namespace kvd::node {
 namespace {
 
-Result AnswerStandbyProgress(const StandbyProgress& asked, const topology::Standbys& held,
-                             CopyClaimTable& table) {
-  if (asked.complete_at) {
-    if (auto refusal = table.Record(asked, held)) return *std::move(refusal);
+Result AnswerStandbyProgress(StandbyProgress asked, const topology::Topology& topology,
+                             CopyClaimTable& table, bool& is_changed) {
+  const bool notes_updates = topology.Permits(Feature::kWholeUpdates);
+  if (!notes_updates) {
+    asked.sequence = 0;
+    asked.pause.reset();
   }
-  return Written{.version = table.ProgressOf(asked.copy_id)};
+  const StandbyState before = table.StateOf(asked.copy_id);
+  if (asked.complete_at || asked.pause) {
+    if (auto refusal = table.Record(asked, topology.standbys)) return *std::move(refusal);
+  }
+  const StandbyState after = table.StateOf(asked.copy_id);
+  // A pause that is renewed changes the table, but not the state.
+  is_changed |= after != before || asked.pause.has_value();
+  if (notes_updates) return after;
+  return Written{.version = after.complete_at};
 }
 
 }  // namespace
@@ -45,9 +56,7 @@ void CopyClaimExecutor::Evaluate(const Found& stored, UnixMillis now) {
     if (const auto* list = std::get_if<ListCopyClaims>(&what)) {
       asked.result = table.Overlapping(list->prefix);
     } else if (const auto* progress = std::get_if<StandbyProgress>(&what)) {
-      const UnixMillis before = table.ProgressOf(progress->copy_id);
-      asked.result = AnswerStandbyProgress(*progress, context_.topology->standbys, table);
-      is_changed |= table.ProgressOf(progress->copy_id) != before;
+      asked.result = AnswerStandbyProgress(*progress, *context_.topology, table, is_changed);
     } else if (auto refusal = table.Apply(std::get<ClaimCopy>(what))) {
       asked.result = *std::move(refusal);
     } else {

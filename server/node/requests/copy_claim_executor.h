@@ -21,7 +21,7 @@ class CopyClaimExecutor {
                     RequestRouter& router)
       : context_(context), clocks_(clocks), subrequests_(subrequests), router_(router) {}
 
-  // Queues a ClaimCopy or ListCopyClaims request.
+  // Queues a ClaimCopy, ListCopyClaims or StandbyProgress request.
   void Add(Ticket ticket) { waiting_.push_back(ticket); }
 
   [[nodiscard]] bool HasWork() const { return batch_.empty() && !waiting_.empty(); }

@@ -135,6 +135,9 @@ struct WriteRequest {
     written.set_prefix(progress.prefix);
     written.set_copy_id(progress.copy_id);
     if (progress.complete_at) written.set_complete_at_ms(*progress.complete_at);
+    written.set_sequence(progress.sequence);
+    written.set_mid_update(progress.is_mid_update);
+    if (progress.pause) written.set_pause_ms(ToMilliseconds(*progress.pause));
   }
   void operator()(const node::ClaimCopy& copy) const {
     WriteClaim(copy.claim, *out.mutable_claim()->mutable_claim());
@@ -334,8 +337,12 @@ Asked FromProto(pb::SetStandbyRequest& in) {
 }
 
 Asked FromProto(pb::StandbyProgressRequest& in) {
-  node::StandbyProgress progress{.prefix = in.prefix(), .copy_id = in.copy_id()};
+  node::StandbyProgress progress{.prefix = in.prefix(),
+                                 .copy_id = in.copy_id(),
+                                 .sequence = in.sequence(),
+                                 .is_mid_update = in.mid_update()};
   if (in.has_complete_at_ms()) progress.complete_at = in.complete_at_ms();
+  if (in.has_pause_ms()) progress.pause = FromMilliseconds(in.pause_ms());
   return node::Administer{std::move(progress)};
 }
 
@@ -361,6 +368,7 @@ void ToProto(node::Answer answer, pb::SetStandbyResponse& out) {
 }
 
 void ToProto(node::Answer answer, pb::StandbyProgressResponse& out) {
+  if (const auto* state = std::get_if<StandbyState>(&answer.result)) return WriteAdmin(*state, out);
   out.set_complete_at_ms(std::get<node::Written>(answer.result).version);
 }
 
@@ -503,6 +511,20 @@ std::optional<node::CopyClaims> ReadAdmin(const pb::ListCopyClaimsResponse& in) 
 
 void WriteAdmin(const node::CopyClaims& in, pb::ListCopyClaimsResponse& out) {
   for (const CopyClaim& claim : in.claims) WriteClaim(claim, *out.add_claims());
+}
+
+StandbyState ReadAdmin(const pb::StandbyProgressResponse& in) {
+  return {.complete_at = in.complete_at_ms(),
+          .sequence = in.sequence(),
+          .is_mid_update = in.mid_update(),
+          .is_paused = in.paused()};
+}
+
+void WriteAdmin(const StandbyState& in, pb::StandbyProgressResponse& out) {
+  out.set_complete_at_ms(in.complete_at);
+  out.set_sequence(in.sequence);
+  out.set_mid_update(in.is_mid_update);
+  out.set_paused(in.is_paused);
 }
 
 }  // namespace kvd::rpc

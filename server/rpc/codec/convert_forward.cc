@@ -106,6 +106,7 @@ struct WriteResult {
   void operator()(const node::Groups& groups) const { WriteAdmin(groups, *out.mutable_groups()); }
   void operator()(const node::Verification& one) const { WriteAdmin(one, *out.mutable_verified()); }
   void operator()(const node::CopyClaims& all) const { WriteAdmin(all, *out.mutable_claims()); }
+  void operator()(const StandbyState& state) const { WriteAdmin(state, *out.mutable_standby()); }
   void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
   void operator()(const node::WatchPage& page) const { WriteWatch(page, *out.mutable_watch()); }
   void operator()(node::Held& held) const { WriteHeld(std::move(held), *out.mutable_held()); }
@@ -143,6 +144,8 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
       return ReadAdmin(in.verified());
     case peer_pb::ForwardReply::kClaims:
       return ReadAdmin(in.claims());
+    case peer_pb::ForwardReply::kStandby:
+      return ReadAdmin(in.standby());
     case peer_pb::ForwardReply::kPage:
       return ReadScan(*in.mutable_page());
     case peer_pb::ForwardReply::kWatch:

@@ -30,6 +30,7 @@ namespace kvd::rpc {
 [[nodiscard]] std::optional<node::Groups> ReadAdmin(const pb::ListGroupsResponse& in);
 [[nodiscard]] node::Verification ReadAdmin(const pb::VerifyPartitionResponse& in);
 [[nodiscard]] std::optional<node::CopyClaims> ReadAdmin(const pb::ListCopyClaimsResponse& in);
+[[nodiscard]] StandbyState ReadAdmin(const pb::StandbyProgressResponse& in);
 [[nodiscard]] std::optional<node::Membership> Read(const peer_pb::Membership& in);
 
 void Write(const topology::NodeCard& in, peer_pb::NodeCard& out);
@@ -58,6 +59,7 @@ void WriteAdmin(const node::Jobs& in, pb::ListJobsResponse& out);
 void WriteAdmin(const node::Groups& in, pb::ListGroupsResponse& out);
 void WriteAdmin(const node::Verification& in, pb::VerifyPartitionResponse& out);
 void WriteAdmin(const node::CopyClaims& in, pb::ListCopyClaimsResponse& out);
+void WriteAdmin(const StandbyState& in, pb::StandbyProgressResponse& out);
 void Write(const node::Membership& in, peer_pb::Membership& out);
 
 }  // namespace kvd::rpc

@@ -193,6 +193,8 @@ TEST_F(AuthorizerTest, ACopyKeepsAStandbyOfWhatItMayWriteAndOnlyAnAdminPromotes)
   EXPECT_THAT(set({.prefix = "w/", .is_promoted = true}), HasSubstr("(needs admin)"));
   EXPECT_EQ(report("w/"), "");
   EXPECT_THAT(report("r/"), HasSubstr("(needs write)"));
+  const node::StandbyProgress pause{.prefix = "w/", .copy_id = 7, .pause = Duration::zero()};
+  EXPECT_THAT(Refused(node::Administer{pause}), HasSubstr("(needs admin)"));
 }
 
 TEST_F(AuthorizerTest, HowTheNodeWorksIsForAdminsToChange) {

@@ -48,6 +48,14 @@ class StandbyTest : public Transacting {
   std::string ProgressAfter(std::optional<UnixMillis> report, const std::string& prefix = "") {
     return world_.InTime(world_.Call(kN3, Administer{StandbyProgress{prefix, kIdOfCopy, report}}));
   }
+  std::string ReportNumbered(uint64_t sequence, UnixMillis complete_at, bool is_mid_update) {
+    const StandbyProgress report{"", kIdOfCopy, complete_at, sequence, is_mid_update};
+    return world_.InTime(world_.Call(kN3, Administer{report}));
+  }
+  std::string PauseCopy(Duration duration) {
+    const StandbyProgress pause{.prefix = "", .copy_id = kIdOfCopy, .pause = duration};
+    return world_.InTime(world_.Call(kN2, Administer{pause}));
+  }
   void ExpectReadOnly(CallId call) {
     EXPECT_THAT(world_.InTime(call), HasSubstr("read-only standby of the cluster \"east\""));
   }
@@ -150,15 +158,57 @@ TEST_F(StandbyTest, TwoPromotionsAtOnceAreOne) {
 TEST_F(StandbyTest, ItAndItsProgressOutliveRestartsAndTheCopy) {
   EXPECT_THAT(ProgressAfter(5), StartsWith("NOT_FOUND"));
   BeginStandby();
-  EXPECT_EQ(ProgressAfter(std::nullopt), "written 0");
-  EXPECT_EQ(ProgressAfter(5), "written 5");
+  EXPECT_EQ(ProgressAfter(std::nullopt), "complete at 0");
+  EXPECT_EQ(ProgressAfter(5), "complete at 5");
   EXPECT_THAT(ProgressAfter(6, "other/"), StartsWith("NOT_FOUND"));
   for (const NodeId node : {kN1, kN2, kN3}) world_.Restart(node);
   world_.Pass(CopyClaim::kLifetime + 1s);
   ExpectReadOnly(world_.Put(kN3, a_, "v"));
   PromoteStandby();
   EXPECT_THAT(ProgressAfter(6), StartsWith("PERMISSION_DENIED"));
-  EXPECT_EQ(ProgressAfter(std::nullopt), "written 5");
+  EXPECT_EQ(ProgressAfter(std::nullopt), "complete at 5");
+}
+
+TEST_F(StandbyTest, TheNoteOfAnUpdateOutlivesRestartsAndADelayedReport) {
+  BeginStandby();
+  EXPECT_EQ(ReportNumbered(2, 5, /*is_mid_update=*/true), "complete at 5, mid-update");
+  for (const NodeId node : {kN1, kN2, kN3}) world_.Restart(node);
+  world_.Pass(CopyClaim::kLifetime + 1s);
+  EXPECT_EQ(ReportNumbered(1, 4, /*is_mid_update=*/false), "complete at 5, mid-update");
+  EXPECT_EQ(ReportNumbered(3, 6, /*is_mid_update=*/false), "complete at 6");
+  EXPECT_EQ(ProgressAfter(7), "complete at 7") << "the copies of 0.13.0 number no report";
+}
+
+TEST_F(StandbyTest, APausedCopyFinishesItsUpdateButBeginsNoOther) {
+  BeginStandby();
+  ASSERT_EQ(ReportNumbered(1, 5, /*is_mid_update=*/true), "complete at 5, mid-update");
+  EXPECT_EQ(PauseCopy(1min), "complete at 5, mid-update, paused");
+  EXPECT_EQ(ReportNumbered(2, 6, /*is_mid_update=*/false), "complete at 6, paused");
+  EXPECT_EQ(ReportNumbered(3, 6, /*is_mid_update=*/true), "complete at 6, paused");
+  EXPECT_EQ(PauseCopy(0s), "complete at 6");
+  EXPECT_EQ(ReportNumbered(4, 6, /*is_mid_update=*/true), "complete at 6, mid-update");
+}
+
+TEST_F(StandbyTest, APauseEndsByItselfUnlessItIsRenewed) {
+  BeginStandby();
+  EXPECT_THAT(PauseCopy(61s), StartsWith("BAD_REQUEST"));
+  for (int renewal = 0; renewal < 2; ++renewal) {
+    EXPECT_EQ(PauseCopy(10s), "complete at 0, paused");
+    world_.Pass(6s);
+  }
+  EXPECT_EQ(ProgressAfter(std::nullopt), "complete at 0, paused");
+  world_.Pass(6s);
+  EXPECT_EQ(ProgressAfter(std::nullopt), "complete at 0");
+}
+
+TEST(HalfUpgradedStandbyTest, ItKeepsOnlyTheTimeOfAReport) {
+  World world(World::Options{.partitions = 2, .old_nodes = 1});
+  world.Pass(1s);
+  const auto ask = [&](const Administer& asked) { return world.InTime(world.Call(kN2, asked)); };
+  ASSERT_EQ(ask({SetStandby{Standby{"", 7, Uuid{{1}}, "east"}}}), "written 1");
+  EXPECT_EQ(ask({StandbyProgress{.prefix = "", .copy_id = 7, .pause = 10s}}), "written 0");
+  EXPECT_EQ(ask({StandbyProgress{"", 7, UnixMillis{5}, 2, true}}), "written 5");
+  EXPECT_EQ(ask({StandbyProgress{"", 7, UnixMillis{6}, 1, false}}), "written 6");
 }
 
 TEST_F(StandbyTest, ItNeedsACopyASourceAndAShortPrefix) {

@@ -72,6 +72,10 @@ struct Shown {
     return read.token.empty() ? "ranges" : "snapshot";
   }
   std::string operator()(const Held& /*held*/) const { return "held"; }
+  std::string operator()(const StandbyState& state) const {
+    return "complete at " + std::to_string(state.complete_at) +
+           (state.is_mid_update ? ", mid-update" : "") + (state.is_paused ? ", paused" : "");
+  }
   std::string operator()(const CopyClaims& all) const {
     std::string shown = "claims";
     for (const CopyClaim& claim : all.claims) shown += " " + claim.copier;

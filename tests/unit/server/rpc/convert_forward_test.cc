@@ -136,6 +136,8 @@ std::vector<node::Operation> Operations() {
       AdministerOf(node::SetStandby{Standby{"\xff", 7, Uuid{{1}}, "east", true}}),
       AdministerOf(node::StandbyProgress{"a", 7, std::nullopt}),
       AdministerOf(node::StandbyProgress{"a", 7, UnixMillis{0}}),
+      AdministerOf(node::StandbyProgress{"a", 7, UnixMillis{5}, 2, true}),
+      AdministerOf(node::StandbyProgress{.prefix = "a", .copy_id = 7, .pause = 5ms}),
       node::Administer{node::SetAccess{3, "\xff"}, /*access_revision=*/4},
       node::Administer{node::SetMaintenance{"n2", std::chrono::hours(2)}},
       node::Administer{node::SetPreference{.preference = {.node = "n2"}}},
@@ -200,6 +202,8 @@ TEST(ConvertForwardTest, EveryResultComesBackAsItWas) {
       node::Groups{},
       node::CopyClaims{{{"a", Uuid{{1}}, "\xff", {{Uuid{{2}}, "a\xff"}}, 5ms}}},
       node::CopyClaims{},
+      StandbyState{5, 2, true, false},
+      StandbyState{.is_paused = true},
   };
   for (const node::Result& result : results) {
     const auto back = FromProto(OnWire({.id = 6, .result = result}));
