@@ -15,6 +15,7 @@ kvd_module(client EXCEPTIONS
           engine/pipeline_streams.cc
           engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
           engine/restart.cc engine/send_window.cc engine/watch_filter.cc engine/write_ids.cc
+          engine/event_merger.cc
           net/connection.cc net/credentials.cc net/dial.cc net/endpoint_list.cc net/failover.cc
           net/fork.cc net/handshake.cc net/seal.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable

@@ -61,6 +61,8 @@ struct WatchOptions {
   bool strict = false;
 
   // Each update ends at a state that the keys have had, so a transaction is never in two updates.
+  // Unless the watch is `strict`, an update of more than 4 MiB may have only the last event of a
+  // key.
   bool atomic = false;
 
   // The program handles kRestart. Otherwise it gets deletions with the version 0 in its place. A
@@ -71,6 +73,17 @@ struct WatchOptions {
   // Fail with HISTORY_LOST if the cluster may lack changes that the watcher has seen: it was
   // started from old copies of its data, or is another cluster.
   bool same_history = false;
+
+  // With `atomic`, the node looks for a new state at most this often, which saves work if the
+  // program needs no fresher one. The limit is ten seconds. Zero: as often as the node allows.
+  Duration interval{};
+
+  // With `atomic`, asks for WatchUpdate::snapshot. Nodes ignore this below feature level 11.
+  bool snapshot_for_parts = false;
+
+  // Deliver a large update in pieces as they arrive, so that it need not fit into memory. See
+  // WatchUpdate::more. This needs `restarts`, and cannot be combined with `strict`.
+  bool in_pieces = false;
 };
 
 struct WatchEvent {
@@ -119,6 +132,19 @@ struct WatchUpdate {
   // key whose `expires_at_ms` is not after its partition's time is absent, though kExpired comes
   // later.
   std::map<PartitionId, UnixMillis> times_ms{};
+
+  // Set with WatchOptions::snapshot_for_parts if an event has parts. As PartsReadOptions::cut, it
+  // reads them in the state of this update. It lasts for a minute after its last use. Do not
+  // release it, because watchers share it.
+  std::string snapshot{};
+
+  // Only with WatchOptions::in_pieces: further pieces of this update follow, and only the last one
+  // has the fields from `token` to `snapshot`.
+  bool more = false;
+
+  // Only with WatchOptions::in_pieces: this is not the first piece of its update. If it is false
+  // although the last piece had `more`, the connection was lost: drop the earlier pieces.
+  bool continues = false;
 };
 
 class WatchSession;

@@ -17,6 +17,7 @@ namespace {
 
 constexpr Duration kLeastProgress = std::chrono::milliseconds(100);
 constexpr Duration kMostProgress = std::chrono::hours(1);
+constexpr Duration kLongestStateInterval = std::chrono::seconds(10);
 constexpr Duration kLeastSilence = std::chrono::seconds(3);
 constexpr Duration kConnectWithin = std::chrono::seconds(2);
 constexpr Duration kFirstWatchPause = std::chrono::milliseconds(50);
@@ -35,7 +36,22 @@ std::optional<Error> WhyInvalid(const WatchedKeys& keys, const WatchOptions& opt
   if (options.progress < kLeastProgress || options.progress > kMostProgress) {
     return BadRequest("the interval of progress is 100 ms to 1 hour");
   }
+  if (options.interval < Duration::zero() || options.interval > kLongestStateInterval) {
+    return BadRequest("the interval between the states of a watch is at most 10 s");
+  }
+  if (!options.atomic && (options.interval != Duration::zero() || options.snapshot_for_parts)) {
+    return BadRequest("the options interval and snapshot_for_parts need an atomic watch");
+  }
+  if (options.in_pieces && (!options.restarts || options.strict)) {
+    return BadRequest("a watch in pieces needs the option restarts, and cannot be strict");
+  }
   return std::nullopt;
+}
+
+WatchStream::Assembly AssemblyFor(const WatchOptions& options) {
+  if (options.in_pieces) return WatchStream::Assembly::kPieces;
+  return options.atomic && !options.strict ? WatchStream::Assembly::kMerge
+                                           : WatchStream::Assembly::kJoin;
 }
 
 // Whether another node, or the same one later, may serve the watch.
@@ -53,6 +69,7 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
       timeout_(options.timeout.value_or(timeout)),
       least_silence_(std::max(kLeastSilence, 3 * std::min(options.progress, kMostProgress))),
       refuses_parts_(!accepts_parts && !options.omit_values),
+      assembly_(AssemblyFor(options)),
       invalid_(WhyInvalid(keys, options)),
       filter_(keys, options),
       random_(DrawClientNumber()),
@@ -65,6 +82,8 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
   request_.set_accepts_parts(true);
   request_.set_strict(options.strict || options.same_history);
   request_.set_atomic(options.atomic);
+  request_.set_interval_ms(static_cast<uint32_t>(Milliseconds(options.interval)));
+  request_.set_snapshot_for_parts(options.snapshot_for_parts);
   request_.set_progress_ms(static_cast<uint32_t>(Milliseconds(options.progress)));
 }
 
@@ -107,7 +126,7 @@ std::optional<Error> WatchSession::Call() {
     if (!connected.ok()) return refusal.value_or(connected.error());
     auto error = CheckCluster(**connected);
     if (!error) {
-      stream_.emplace(*std::move(connected), request_);
+      stream_.emplace(*std::move(connected), request_, assembly_);
       called_in_ = guard_->generation();
       called_at_ = SteadyNow();
       return std::nullopt;
@@ -152,7 +171,7 @@ std::optional<Error> WatchSession::CheckParts(const WatchUpdate& update) const {
 }
 
 void WatchSession::OnUpdate(const WatchUpdate& update) {
-  request_.set_resume(update.token);
+  if (!update.more) request_.set_resume(update.token);
   most_silence_ = least_silence_;
   if (!outage_since_ || (!update.caught_up && SteadyNow() - called_at_ < kSteadyAfter)) return;
   outage_since_.reset();

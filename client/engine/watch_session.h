@@ -45,6 +45,7 @@ class WatchSession {
   const Duration timeout_;
   const Duration least_silence_;
   const bool refuses_parts_;
+  const WatchStream::Assembly assembly_;
   std::optional<Error> invalid_;  // Why no node would accept the request.
   WatchFilter filter_;
   v1::WatchRequest request_;

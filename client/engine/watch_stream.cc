@@ -28,8 +28,11 @@ std::optional<WatchEvent::Kind> EventKindOf(v1::WatchResponse::Event::Kind kind)
 
 }  // namespace
 
-WatchStream::WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request)
-    : at_(std::move(at)), reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
+WatchStream::WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request,
+                         Assembly assembly)
+    : at_(std::move(at)),
+      assembly_(assembly),
+      reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
 
 WatchStream::~WatchStream() {
   context_.TryCancel();
@@ -63,10 +66,16 @@ Result<std::optional<WatchUpdate>> WatchStream::Next(Deadline until) {
     } else if (done == Pending::kRead) {
       silence_ = {};
       if (!TakeResponse()) return Nonsense("an update", at_->name);
-      if (response_.more()) continue;
-      return std::optional(std::exchange(update_, {}));
+      if (!response_.more() || assembly_ == Assembly::kPieces) return std::optional(TakeUpdate());
+      if (assembly_ == Assembly::kMerge) merger_.MergeIfLarge(update_.events);
     }
   }
+}
+
+WatchUpdate WatchStream::TakeUpdate() {
+  merger_ = {};
+  update_.more = response_.more();
+  return std::exchange(update_, WatchUpdate{.continues = response_.more()});
 }
 
 // Returns false if the response is malformed.
@@ -93,6 +102,7 @@ bool WatchStream::TakeResponse() {
   update_.token = std::move(*response_.mutable_resume());
   update_.caught_up = response_.caught_up();
   update_.as_of_ms = response_.as_of_ms();
+  update_.snapshot = std::move(*response_.mutable_snapshot());
   update_.cluster_id = cluster_id.value_or(Uuid());
   return cluster_id && !update_.token.empty();
 }

@@ -1,5 +1,5 @@
-// One call of KV.Watch at one node. It joins the responses that were split, so that a call that
-// breaks off leaves no half of an update.
+// One call of KV.Watch at one node. It usually joins the responses that were split, so that a call
+// that breaks off leaves no half of an update.
 //
 // Threading: confined to one thread at a time.
 #pragma once
@@ -8,9 +8,11 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_stream.h>
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 
+#include "client/engine/event_merger.h"
 #include "client/net/connection.h"
 #include "client/result.h"
 #include "client/watch.h"
@@ -19,7 +21,14 @@ namespace kvd::client {
 
 class WatchStream {
  public:
-  WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request);
+  // What the stream does with an update that comes in several responses.
+  enum class Assembly : uint8_t {
+    kJoin,    // It returns all events as one update.
+    kMerge,   // It does the same, but may drop events that later ones replace (event_merger.h).
+    kPieces,  // It returns each response by itself.
+  };
+
+  WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request, Assembly assembly);
 
   // Cancels the call.
   ~WatchStream();
@@ -39,9 +48,11 @@ class WatchStream {
   // Waits for the pending operation, and returns whether it succeeded. nullopt: `until` has come.
   std::optional<bool> Await(Deadline until);
   [[nodiscard]] bool TakeResponse();
+  [[nodiscard]] WatchUpdate TakeUpdate();
   [[nodiscard]] Error WhyEnded() const;
 
   const std::shared_ptr<Connection> at_;
+  const Assembly assembly_;
   grpc::CompletionQueue queue_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::ClientAsyncReader<v1::WatchResponse>> reader_;
@@ -49,6 +60,7 @@ class WatchStream {
   v1::WatchResponse response_;
   grpc::Status status_;
   WatchUpdate update_;
+  EventMerger merger_;
   Duration silence_{};
 };
 
