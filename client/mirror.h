@@ -5,9 +5,8 @@
 //   const auto colour = settings->Get("settings/colour");
 //
 // A mirror keeps its last state through any outage, and catches up by itself afterwards, also with
-// a cluster that was recovered or restored. While it keeps up, each partition is shown as it was at
-// one moment, so a batch is seen whole or not at all. A key whose time is up is not shown.
-// To see a transaction whole, set MirrorOptions::atomic.
+// a cluster that was recovered or restored. It shows only states that the prefix has had, so a
+// transaction is seen whole or not at all. A key whose time is up is not shown.
 //
 // A mirror needs what a Watcher needs (watch.h). It may outlive its Client. Without
 // Options::accepts_parts, it cannot follow while its prefix has a large collection or string.
@@ -42,7 +41,9 @@ struct MirrorOptions {
   std::function<void(const Error& error)> on_error{};
 
   // Shows only states that the prefix has had, each later than the one before. It may skip some.
-  bool atomic = false;
+  // If false, changes arrive sooner and cost the nodes less, but the mirror can show a part of a
+  // transaction. While it keeps up, it still shows a batch whole or not at all.
+  bool atomic = true;
 
   // Called once after each update, also of the first state, with the keys whose value or existence
   // has changed. It is not called if there are none, as for a renewal.
