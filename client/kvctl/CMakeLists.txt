@@ -33,6 +33,7 @@ kvd_module(client/kvctl
           replicate/copy_report.cc replicate/copy_state.cc replicate/page_merge.cc
           replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
+          replicate/standby_reporter.cc replicate/update_file.cc replicate/update_receiver.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/activity_poller.cc status/cluster_activity.cc

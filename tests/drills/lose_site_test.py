@@ -3,6 +3,7 @@
 
 import fcntl
 import json
+import os
 import re
 import signal
 import ssl
@@ -112,6 +113,15 @@ class Service(TwoSites):
 
 
 class Drill(TwoSites):
+    def freeze_between_updates(self, copy):
+        """Returns False and lets the copy go on if it is in the middle of an update."""
+        copy.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, copy.pid, os.WSTOPPED)
+        if not (self.folder / "state.update").exists():
+            return True
+        copy.send_signal(signal.SIGCONT)
+        return False
+
     def test_only_the_writes_of_the_lag_are_lost(self):
         east, west = self.east, self.start("west", ("n1", "n2", "n3"))
         sites = {"10.0.0.1:7400": east.endpoints(), "10.1.0.1:7400": west.endpoints(),
@@ -128,7 +138,7 @@ class Drill(TwoSites):
         copied = workload.acknowledged()
 
         # The copy falls behind. It wakes up with old changes when clients have long moved.
-        copy.send_signal(signal.SIGSTOP)
+        await_that("the copy is frozen", lambda: self.freeze_between_updates(copy))
         with workload.running(east.resp("n1")):
             workload.await_progress()
             east.end()

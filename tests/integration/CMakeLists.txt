@@ -12,6 +12,7 @@ kvd_test(integration_test EXCEPTIONS SEPARATE
           kvctl/input_test.cc kvctl/lock_test.cc kvctl/range_test.cc kvctl/shell_test.cc
           kvctl/copy_loop_test.cc kvctl/replicate_test.cc kvctl/txn_test.cc kvctl/watch_test.cc
           kvctl/maintenance_test.cc kvctl/parts_test.cc kvctl/prefer_test.cc
+          kvctl/promote_test.cc
           support/backup_checker.cc support/backups.cc support/traffic.cc support/watching.cc
   DEPS kvd_test_support kvd_watch_history kvd::client kvd::common kvd_proto kvd::storage fmt::fmt
        nlohmann_json::nlohmann_json

@@ -7,6 +7,8 @@
 #include <functional>
 #include <utility>
 
+#include "client/partition_reader.h"
+
 namespace kvd::kvctl {
 namespace {
 
@@ -68,7 +70,7 @@ Result<> CollectionCopier::CopyTogether(const std::vector<WholeKeyReader::Reques
 
 Result<> CollectionCopier::SendAll(std::vector<Transfer>& transfers) {
   for (Transfer& transfer : transfers) KVD_RETURN_IF_ERROR(Save(transfer));
-  KVD_RETURN_IF_ERROR(ConfirmSource());
+  if (!transfers.front().is_fetched) KVD_RETURN_IF_ERROR(ConfirmSource());
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
   for (Transfer& transfer : transfers) {
     if (transfer.is_void || transfer.root.parts == 0) continue;
@@ -96,6 +98,113 @@ client::Result<client::PutAnswer> CollectionCopier::Send(Transfer& transfer, Dur
   return transfer.writer.Update(root.value, options);
 }
 
+Result<bool> CollectionCopier::Fetch(const std::map<std::string, Version>& changed,
+                                     const std::string& snapshot, PageSink sink) {
+  CopySide& source = monitor_.source();
+  bool is_snapshot_lost = false;
+  const auto on_error = [&](const client::Error& error, Duration /*waited*/) -> Result<> {
+    is_snapshot_lost = client::IsSnapshotLost(error);
+    return is_snapshot_lost ? Result<>(error) : monitor_.OnError(source, error);
+  };
+  const auto on_page = [&] {
+    source.outage.OnAnswer();
+    return monitor_.Tick();
+  };
+  WholeKeyReader reader(source.session, on_error, on_page);
+  reader.UseSnapshot(snapshot);
+  for (auto next = changed.begin(); next != changed.end();) {
+    std::vector<WholeKeyReader::Request> requests;
+    for (; next != changed.end() && requests.size() < WholeKeyReader::kKeysAtOnce; ++next) {
+      requests.emplace_back(next->first, BaseFor(next->first, next->second));
+    }
+    reader.Prefetch(requests);
+    for (const WholeKeyReader::Request& request : requests) {
+      const Result<> read = FetchOne(reader, request, monitor_.target().session.cluster(), sink);
+      if (is_snapshot_lost) return false;
+      KVD_RETURN_IF_ERROR(read);
+    }
+  }
+  // A snapshot does not outlive its nodes, so it is of the same history as its update.
+  if (snapshot.empty() && !changed.empty()) KVD_RETURN_IF_ERROR(watch_.Confirm());
+  return true;
+}
+
+// A repair may have compared a later version than the update has.
+Version CollectionCopier::BaseFor(const std::string& key, Version wanted) const {
+  const auto known = equal_at_.find(key);
+  return known != equal_at_.end() && known->second.source <= wanted ? known->second.source : 0;
+}
+
+// A difference is of use only if it fits one write. Otherwise all parts follow.
+Result<> CollectionCopier::FetchOne(WholeKeyReader& reader, const WholeKeyReader::Request& request,
+                                    const client::Client& target, PageSink sink) {
+  const std::string& key = request.first;
+  client::PartsWriter difference(target, key);  // It only measures, and never writes.
+  bool fits = true;
+  const auto take = [&](const client::PartsPage& page) -> Result<bool> {
+    if (page.is_first) difference = {target, key};
+    if (page.is_difference) {
+      for (const Part& part : page.parts) difference.Add(part);
+    }
+    fits = !page.is_difference || difference.CanUpdate(page.root.value);
+    if (fits) KVD_RETURN_IF_ERROR(sink({key, page}));
+    return fits;
+  };
+  Result<client::KeyRoot> root = reader.Read(key, request.second, take);
+  if (root.ok() && !fits) root = reader.Read(key, /*since=*/0, take);
+  return root.ok() ? Ok() : root.status();
+}
+
+Result<> CollectionCopier::WriteFetched(CollectionPage& fetched) {
+  client::PartsPage& page = fetched.page;
+  if (page.is_first) KVD_RETURN_IF_ERROR(BeginFetched(fetched));
+  Transfer& transfer = fetched_.back();
+  if (!transfer.is_void) {
+    const Result<bool> taken = Take(page, transfer);
+    if (!taken.ok()) return taken.status();
+  }
+  if (!page.is_last) return monitor_.Tick();
+  transfer.root = std::move(page.root);
+  // Short collections are written side by side. A draft must not wait, or it could lapse.
+  const bool is_due = transfer.writer.has_draft() || fetched_.size() >= WholeKeyReader::kKeysAtOnce;
+  return is_due ? CommitFetched() : Ok();
+}
+
+// After a crash, the target has either the base of a difference or its result. Writing the
+// difference is right in both cases.
+Result<> CollectionCopier::BeginFetched(const CollectionPage& first) {
+  if (fetched_.empty() || fetched_.back().key != first.key) fetched_.push_back(Begin(first.key));
+  Transfer& transfer = fetched_.back();
+  Restart(first.page, transfer);
+  transfer.is_fetched = true;
+  if (transfer.is_difference && transfer.base.target == 0) {
+    CopySide& target = monitor_.target();
+    const auto ask = [&] {
+      return target.session.cluster().Exists(first.key, {.timeout = monitor_.CallTimeout()});
+    };
+    KVD_ASSIGN_OR_RETURN(const auto found, monitor_.Persist<client::ExistsAnswer>(target, ask));
+    transfer.base.target = found.version.value_or(0);
+    unchecked_.push_back(first.key);
+  }
+  transfer.is_void = transfer.is_difference && transfer.base.target == 0;
+  return Ok();
+}
+
+Result<> CollectionCopier::CommitFetched() {
+  std::vector<Transfer> transfers = std::exchange(fetched_, {});
+  if (transfers.size() > 1) KVD_RETURN_IF_ERROR(SendAll(transfers));
+  for (Transfer& transfer : transfers) {
+    if (!transfer.is_void) KVD_RETURN_IF_ERROR(Commit(transfer));
+    has_void_fetched_ |= transfer.is_void;
+  }
+  return Ok();
+}
+
+Result<bool> CollectionCopier::FinishFetched() {
+  KVD_RETURN_IF_ERROR(CommitFetched());
+  return !std::exchange(has_void_fetched_, false);
+}
+
 Result<bool> CollectionCopier::IsEqual(const EntryPair& pair) {
   const std::string& key = pair.key();
   if (const auto known = equal_at_.find(key); known != equal_at_.end()) {
@@ -111,7 +220,7 @@ Result<bool> CollectionCopier::IsEqual(const EntryPair& pair) {
 
 // A target that went back in time may have attached a draft that had lost some of its parts.
 void CollectionCopier::OnCheckpoint(bool is_confirmed) {
-  for (const std::string& key : std::exchange(drafted_, {})) {
+  for (const std::string& key : std::exchange(unchecked_, {})) {
     if (!is_confirmed) equal_at_.erase(key);
   }
 }
@@ -222,7 +331,7 @@ Result<bool> CollectionCopier::Take(client::PartsPage& page, Transfer& transfer)
     const auto spill = [&] { return transfer.writer.Spill({monitor_.CallTimeout()}); };
     KVD_ASSIGN_OR_RETURN(const auto spilled, Persist<uint64_t>(transfer.key, spill));
     transfer.is_void = !spilled;
-    KVD_RETURN_IF_ERROR(UpdateOthersIfDue());
+    if (!transfer.is_fetched) KVD_RETURN_IF_ERROR(UpdateOthersIfDue());
   }
   return !transfer.is_void;
 }
@@ -237,7 +346,7 @@ Result<> CollectionCopier::ConfirmSource() {
 
 Result<> CollectionCopier::Commit(Transfer& transfer) {
   if (!transfer.sent.valid()) KVD_RETURN_IF_ERROR(Save(transfer));
-  KVD_RETURN_IF_ERROR(ConfirmSource());
+  if (!transfer.is_fetched) KVD_RETURN_IF_ERROR(ConfirmSource());
   const client::KeyRoot& root = transfer.root;
   if (root.parts == 0) {
     const KeyChange change =
@@ -253,7 +362,7 @@ Result<> CollectionCopier::Commit(Transfer& transfer) {
   if (transfer.is_void) return Ok();
   monitor_.CountWrite(/*is_deletion=*/false);
   Remember(transfer.key, {root.version, answer->version, root.parts});
-  if (transfer.writer.has_draft()) drafted_.push_back(transfer.key);
+  if (transfer.writer.has_draft()) unchecked_.push_back(transfer.key);
   return Ok();
 }
 

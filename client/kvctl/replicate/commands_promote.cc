@@ -8,6 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/admin.h"
@@ -18,6 +20,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/health/node_texts.h"
+#include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/keys/other_databases.h"
 #include "client/kvctl/replicate/commands.h"
@@ -31,10 +34,21 @@
 namespace kvd::kvctl {
 namespace {
 
+// A pause is renewed while `promote` waits. It must outlast the promotion itself, and it delays the
+// copy for this long if `promote` is killed.
+constexpr Duration kPauseCopyFor = std::chrono::seconds(15);
+
+// A copy that is alive reports every second, also in the middle of an update.
+constexpr Duration kCopyIsGoneAfter = std::chrono::seconds(10);
+constexpr Duration kAwaitUpdateFor = std::chrono::minutes(1);
+constexpr Duration kLookAtUpdateEvery = std::chrono::milliseconds(50);
+
 // How far a standby is behind, by its copy's last report and the target's clock.
 struct StandbyLag {
-  UnixMillis complete_at = 0;  // 0: the copy is not complete.
+  StandbyState state{};
   Duration behind{};
+
+  [[nodiscard]] bool is_complete() const { return state.complete_at != 0 && !state.is_mid_update; }
 };
 
 Result<Standby> ChooseStandby(const client::ClusterStatus& status,
@@ -59,44 +73,111 @@ Result<Standby> ChooseStandby(const client::ClusterStatus& status,
                                      prefix ? " of the prefix " + ShowKey(*prefix) : "", advice));
 }
 
-// This needs a majority of the system group. Without one, nothing is sent that could take effect.
-Result<StandbyLag> AskStandbyLag(Session& session, const client::ClusterStatus& status,
-                                 const Standby& standby) {
-  const auto complete_at =
-      client::Admin(session.cluster())
-          .StandbyProgress(standby, std::nullopt, {.timeout = session.TimeLeft()});
-  if (!complete_at.ok()) {
-    const client::Error& error = complete_at.error();
-    return WithSuffix(FromError(error), SaysNothingCanChange(error) ? "" : ". Nothing was changed");
-  }
-  const UnixMillis now = std::max(TimeOfCluster(status).value_or(0), *complete_at);
-  return StandbyLag{*complete_at,
-                    std::chrono::milliseconds(static_cast<int64_t>(now - *complete_at))};
+StandbyLag LagOfStandby(const StandbyState& state, UnixMillis now) {
+  const UnixMillis behind = now - std::min(now, state.complete_at);
+  return {state, std::chrono::milliseconds(static_cast<int64_t>(behind))};
+}
+
+Failure FailureBeforePromotion(const client::Error& error) {
+  return WithSuffix(FromError(error), SaysNothingCanChange(error) ? "" : ". Nothing was changed");
 }
 
 std::string StandbyLagText(const StandbyLag& lag) {
-  if (lag.complete_at == 0)
+  if (lag.state.complete_at == 0)
     return "the copy is not complete: it may lack any key, or have deleted ones";
-  return fmt::format("the copy has all changes up to {}, {} ago", FormatTimestamp(lag.complete_at),
-                     FormatAge(lag.behind));
+  const std::string changes =
+      fmt::format("has all changes up to {}, {} ago", FormatTimestamp(lag.state.complete_at),
+                  FormatAge(lag.behind));
+  if (!lag.state.is_mid_update) return "the copy " + changes;
+  return fmt::format("the copy is not complete: it {}, and may have a part of a later transaction",
+                     changes);
 }
 
+Failure RefusalOfIncomplete(const StandbyLag& lag) {
+  const std::string_view advice =
+      lag.state.is_mid_update
+          ? "; let kvctl replicate finish its update, or start it again with its state file, which "
+            "does not need the source"
+          : "; let kvctl replicate finish";
+  return WithPrefix(
+      "promote: nothing was changed: ",
+      RefusalFor({"UNSAFE_CHANGE", StandbyLagText(lag).append(advice), "add --allow-incomplete"}));
+}
+
+// An update that is being written is no reason to refuse yet, because it usually ends soon.
 Result<> MayPromote(Session& session, const CommandLine& line, const Standby& standby,
-                    const StandbyLag& lag) {
-  if (standby.is_promoted) return Ok();
-  if (lag.complete_at == 0 && !line.Has("allow-incomplete")) {
-    return WithPrefix(
-        "promote: nothing was changed: ",
-        RefusalFor({"UNSAFE_CHANGE", StandbyLagText(lag) + "; let kvctl replicate finish",
-                    "add --allow-incomplete"}));
+                    StandbyLag lag) {
+  const bool is_writing = std::exchange(lag.state.is_mid_update, false);
+  if (!lag.is_complete() && !is_writing && !line.Has("allow-incomplete")) {
+    return RefusalOfIncomplete(lag);
   }
   if (session.settings().yes || !session.settings().may_ask) return Ok();
-  if (!session.Confirm(fmt::format("{}\n{}\nEnd the copy, and let clients write?",
-                                   StandbyText(standby), StandbyLagText(lag)))) {
+  if (!session.Confirm(fmt::format("{}\n{}{}\nEnd the copy, and let clients write?",
+                                   StandbyText(standby), StandbyLagText(lag),
+                                   is_writing ? "\nit has begun a further update" : ""))) {
     return Failure{.reason = "DECLINED", .message = "nothing was promoted"};
   }
   session.StartClock();
   return Ok();
+}
+
+// Keeps the copy from beginning an update, and waits for the end of the current one. It gives up if
+// the copy is gone. Half of a timeout that the user has set is left for the promotion.
+Result<StandbyState> PauseCopyBetweenUpdates(Session& session, const Standby& standby) {
+  const client::Admin admin(session.cluster());
+  const bool has_timeout = session.settings().timeout_given;
+  const Duration limit =
+      has_timeout ? session.TimeLeft().value_or(Duration::max()) / 2 : kAwaitUpdateFor;
+  const Stopwatch waiting;
+  Stopwatch since_report;
+  bool has_said_so = false;
+  for (uint64_t sequence = 0;; Rest(session, kLookAtUpdateEvery)) {
+    if (!has_timeout) session.StartClock();
+    auto state = admin.PauseStandbyCopy(standby, kPauseCopyFor, {.timeout = session.TimeLeft()});
+    // Somebody else has promoted the standby or taken it over, so it cannot change any more.
+    const bool is_barred = !state.ok() && state.error().metadata.contains(kBarredCopy);
+    if (is_barred) state = admin.GetStandbyState(standby, {.timeout = session.TimeLeft()});
+    if (!state.ok()) return FailureBeforePromotion(state.error());
+    if (std::exchange(sequence, state->sequence) != state->sequence) since_report = {};
+    const bool gives_up = since_report.Elapsed() >= kCopyIsGoneAfter || waiting.Elapsed() >= limit;
+    if (!state->is_mid_update || is_barred || gives_up) return *state;
+    if (waiting.Elapsed() >= std::chrono::seconds(1) && !std::exchange(has_said_so, true)) {
+      session.Note("waiting for the copy to finish its update");
+    }
+  }
+}
+
+// Returns the state in which the standby will be promoted. The first call needs a majority of the
+// system group. Without one, nothing is sent that could take effect.
+Result<StandbyState> PreparePromotion(Session& session, const CommandLine& line,
+                                      const Standby& standby, const ClusterClock& clock) {
+  const client::Admin admin(session.cluster());
+  const auto first = admin.GetStandbyState(standby, {.timeout = session.TimeLeft()});
+  if (!first.ok()) return FailureBeforePromotion(first.error());
+  if (standby.is_promoted) return *first;
+  KVD_RETURN_IF_ERROR(MayPromote(session, line, standby, LagOfStandby(*first, clock.Now())));
+  KVD_ASSIGN_OR_RETURN(const StandbyState state, PauseCopyBetweenUpdates(session, standby));
+  const StandbyLag lag = LagOfStandby(state, clock.Now());
+  if (lag.is_complete() || line.Has("allow-incomplete")) return state;
+  // If this call fails, the pause ends by itself.
+  (void)admin.PauseStandbyCopy(standby, Duration::zero(), {.timeout = PollTimeout(session)});
+  return RefusalOfIncomplete(lag);
+}
+
+// The copy is barred by now, so its last report is final. That differs from the one before the
+// promotion only if the pause had lapsed, or if the copy has found a loss.
+StandbyLag LagAfterPromotion(Session& session, const Standby& standby, const StandbyLag& before,
+                             const ClusterClock& clock) {
+  const auto state =
+      client::Admin(session.cluster()).GetStandbyState(standby, {.timeout = PollTimeout(session)});
+  if (!state.ok()) return before;
+  const StandbyLag after = LagOfStandby(*state, clock.Now());
+  if (before.is_complete() && !after.is_complete()) {
+    session.Warn("COPY_INCOMPLETE",
+                 "the copy became incomplete just before the promotion took effect; check the keys "
+                 "before clients use them");
+  }
+  return after;
 }
 
 Result<uint32_t> CommitPromotion(Session& session, Standby standby) {
@@ -127,21 +208,25 @@ Result<> AwaitPromoted(Session& session, uint32_t revision, const StandbyLag& la
 
 Result<> PrintPromotion(Session& session, const Standby& standby, const StandbyLag& lag) {
   constexpr std::string_view kTookEffect = "the standby is promoted";
+  const bool is_whole = lag.is_complete() && lag.state.sequence != 0;
+  const std::string_view caveat =
+      lag.is_complete() && !is_whole
+          ? "it may have a part of a transaction, because the copy or this cluster is too old\n"
+            "to keep them whole\n"
+          : "";
   if (session.json()) {
     nlohmann::ordered_json object = StandbyObject(standby);
-    if (lag.complete_at != 0) {
-      object["complete_at_ms"] = lag.complete_at;
+    object["whole_transactions"] = is_whole;
+    if (lag.state.complete_at != 0) {
+      object["complete_at_ms"] = lag.state.complete_at;
       object["lag_ms"] = Milliseconds(lag.behind);
     }
     return session.Print(object.dump() + "\n", kTookEffect);
   }
   return session.PrintUnlessQuiet(
-      fmt::format(
-          "{} {} promoted: all nodes accept writes, and refuse the copy from {}\n{}\n"
-          "a copy that lagged is not one moment of its source: it may have a write without\n"
-          "an earlier one, or a part of a transaction\n",
-          ShowKey(standby.prefix), standby.is_promoted ? "was already" : "is",
-          Visible(standby.source_name), StandbyLagText(lag)),
+      fmt::format("{} {} promoted: all nodes accept writes, and refuse the copy from {}\n{}\n{}",
+                  ShowKey(standby.prefix), standby.is_promoted ? "was already" : "is",
+                  Visible(standby.source_name), StandbyLagText(lag), caveat),
       kTookEffect);
 }
 
@@ -156,11 +241,13 @@ Result<> Promote(Session& session, const CommandLine& line) {
   const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
   if (!status.ok()) return status.error();
   KVD_ASSIGN_OR_RETURN(const Standby standby, ChooseStandby(*status, prefix));
-  KVD_ASSIGN_OR_RETURN(const StandbyLag lag, AskStandbyLag(session, *status, standby));
-  KVD_RETURN_IF_ERROR(MayPromote(session, line, standby, lag));
+  const ClusterClock clock(*status);
+  KVD_ASSIGN_OR_RETURN(const StandbyState state, PreparePromotion(session, line, standby, clock));
 
   const LastWords words(InterruptedText(session, "the promotion may take effect; run it again"));
   KVD_ASSIGN_OR_RETURN(const uint32_t revision, CommitPromotion(session, standby));
+  const StandbyLag lag =
+      LagAfterPromotion(session, standby, LagOfStandby(state, clock.Now()), clock);
   NoteIfNoClientMayUse(session, standby.prefix);
   KVD_RETURN_IF_ERROR(AwaitPromoted(session, revision, lag));
   return PrintPromotion(session, standby, lag);
@@ -179,13 +266,16 @@ CommandSpec PromoteCommand() {
               "copy. PREFIX may be left out if there is only one. It says how far behind the\n"
               "copy was, and is safe to repeat.\n"
               "\n"
+              "It lets the copy finish the update that it is writing, so that the standby has\n"
+              "only whole transactions. It waits for up to a minute, or half of --timeout.\n"
+              "\n"
               "rc 0 when all nodes have confirmed, else 12. rc 3 if there is no such standby,\n"
               "and 10 if the copy is not complete, also with --yes.",
           .examples = {"kvctl promote config/ -e 10.1.0.1:7400"},
           .min_arguments = 0,
           .max_arguments = 1,
           .choices = "KEY",
-          .options = {{"allow-incomplete", 0, "", "", "promote a copy that may lack keys"},
+          .options = {{"allow-incomplete", 0, "", "", "accept missing keys or half a transaction"},
                       kKeyEncoding}};
 }
 

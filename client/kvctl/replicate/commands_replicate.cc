@@ -208,9 +208,13 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
     return UsageFailure("replicate: --metrics-file is the state file; name another file");
   }
   StateFile file;
-  KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
+  KVD_ASSIGN_OR_RETURN(std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
   if (saved) KVD_RETURN_IF_ERROR(CheckResumable(session, line, *saved, name));
   CopyMonitor monitor(session, target, std::move(metrics));
+  if (saved) {
+    const Result<> finished = FinishInterruptedUpdate(monitor, line, file, *saved);
+    if (!finished.ok()) return ExplainStop(finished.status(), *saved, name);
+  }
   KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
   if (!saved) KVD_RETURN_IF_ERROR(CheckPrefixIsNotElsewhere(session, line, prefix));
   UndoRecorder recorder(target, line, monitor.ReaderOf(monitor.target()));

@@ -42,7 +42,9 @@ CopyClaimKeeper::CopyClaimKeeper(CopyMonitor& monitor, const CopyState& state,
       thread_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 Result<> CopyClaimKeeper::AwaitTurn() {
-  const auto may_write = [this] { return !is_ending_ && rules_.MayWrite(client::TimeSinceBoot()); };
+  const auto may_write = [this] {
+    return !is_ending_ && (is_mid_update_ || rules_.MayWrite(client::TimeSinceBoot()));
+  };
   CopySide* failing = nullptr;
   while (true) {
     std::unique_lock lock(mu_);
@@ -50,7 +52,7 @@ Result<> CopyClaimKeeper::AwaitTurn() {
     source_.admin = client::Admin(monitor_.source().session.cluster());
     target_.admin = client::Admin(monitor_.target().session.cluster());
     if (changed_.wait_for(lock, kClaimTick, [&] { return loop_ || may_write(); })) {
-      if (loop_) return *loop_;
+      if (loop_ && !is_mid_update_) return *loop_;
       break;
     }
     const bool is_of_source = source_.error.has_value();
@@ -65,6 +67,14 @@ Result<> CopyClaimKeeper::AwaitTurn() {
   return Ok();
 }
 
+void CopyClaimKeeper::SetMidUpdate(bool is_mid_update) {
+  const std::lock_guard lock(mu_);
+  is_mid_update_ = is_mid_update;
+  // A copy that is behind begins its next update at once, and must not delay its end that way.
+  is_ending_ |= !is_mid_update && is_interrupted_;
+  changed_.notify_all();
+}
+
 // A signal handler can make no calls, so this thread ends the process in its place.
 void CopyClaimKeeper::Run(const std::stop_token& stop) {
   {
@@ -73,6 +83,8 @@ void CopyClaimKeeper::Run(const std::stop_token& stop) {
     while (!stop.stop_requested() && !interruption_->asked()) {
       (void)changed_.wait_for(lock, stop, kClaimTick, [] { return false; });
     }
+    is_interrupted_ = true;
+    (void)changed_.wait_for(lock, stop, kFinishUpdateWithin, [this] { return !is_mid_update_; });
     is_ending_ = true;
   }
   Release();

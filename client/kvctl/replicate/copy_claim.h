@@ -32,6 +32,10 @@ class CopyClaimKeeper {
   // is nothing to write.
   Result<> AwaitTurn();
 
+  // Set this while a stored update is written to a standby. That must be possible without the
+  // source, so AwaitTurn() then asks for no claim. A signal waits for up to kFinishUpdateWithin.
+  void SetMidUpdate(bool is_mid_update);
+
  private:
   struct Side {
     client::Admin admin;
@@ -58,6 +62,8 @@ class CopyClaimKeeper {
   Side source_;
   Side target_;
   std::optional<Failure> loop_;
+  bool is_mid_update_ = false;
+  bool is_interrupted_ = false;
   bool is_ending_ = false;
 
   std::jthread thread_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 
 #include "client/files/file.h"
 #include "client/kvctl/bulk/bulk.h"
@@ -33,7 +34,7 @@ Result<> CopyMonitor::Tick() {
   if (overtime_) return overtime_->Elapsed() < kPollLimit ? Ok() : NotDoneInTime();
   source_.outage.WarnIfDue();
   target_.outage.WarnIfDue();
-  if (session_.IsOutOfTime()) {
+  if (IsOutOfTime()) {
     return WithSuffix(NotDoneInTime(), source_.outage.CauseSuffix() + target_.outage.CauseSuffix() +
                                            "; run it again to go on");
   }
@@ -59,7 +60,8 @@ Result<> CopyMonitor::OnError(CopySide& side, const client::Error& error) {
     return WithPrefix(side.outage.subject() + ": ", std::move(failure));
   }
   side.outage.OnError(error);
-  Rest(session_, kCopyRetryPause);
+  // Rest() does not pause once --timeout is over.
+  is_mid_update_ ? std::this_thread::sleep_for(kCopyRetryPause) : Rest(session_, kCopyRetryPause);
   return Tick();
 }
 
@@ -128,6 +130,12 @@ CopyReport CopyMonitor::Report() const {
   report.lag = lag_.At(age_.Elapsed());
   report.as_of_ms = lag_.as_of_ms();
   return report;
+}
+
+bool CopyMonitor::IsOutOfTime() {
+  if (!session_.IsOutOfTime()) return false;
+  if (!since_timeout_) since_timeout_.emplace();
+  return !is_mid_update_ || since_timeout_->Elapsed() >= kFinishUpdateWithin;
 }
 
 Result<> CopyMonitor::Show(const CopyReport& report) {

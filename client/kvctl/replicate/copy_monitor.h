@@ -4,6 +4,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -22,6 +23,9 @@
 #include "common/uuid.h"
 
 namespace kvd::kvctl {
+
+// How long a signal or --timeout waits for the end of an update that is being written to a standby.
+inline constexpr Duration kFinishUpdateWithin = std::chrono::seconds(10);
 
 // One of the two clusters.
 struct CopySide {
@@ -86,6 +90,9 @@ class CopyMonitor {
   // Allows a few seconds for last calls, whatever --timeout says. Errors are then not retried.
   void BeginOvertime() { overtime_.emplace(); }
 
+  // While this is set, --timeout waits for up to kFinishUpdateWithin.
+  void set_mid_update(bool is_mid_update) { is_mid_update_ = is_mid_update; }
+
   // The time limit of one scan or write, and of one question to a node.
   [[nodiscard]] Duration CallTimeout() const;
   [[nodiscard]] Duration AskTimeout() const;
@@ -106,6 +113,7 @@ class CopyMonitor {
   [[nodiscard]] CopyReport Report() const;
 
  private:
+  [[nodiscard]] bool IsOutOfTime();
   Result<> Show(const CopyReport& report);
   void WriteMetrics(const CopyReport& report);
 
@@ -122,6 +130,8 @@ class CopyMonitor {
   std::optional<CopyPhase> logged_phase_;
   bool metrics_fail_ = false;
   std::optional<Stopwatch> overtime_;
+  bool is_mid_update_ = false;
+  std::optional<Stopwatch> since_timeout_;
   std::function<Result<>()> before_report_;
 };
 

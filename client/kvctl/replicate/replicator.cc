@@ -2,30 +2,23 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
+#include <variant>
 
 #include "client/kvctl/replicate/target_history.h"
 #include "common/database_prefix.h"
+#include "common/standby.h"
 
 namespace kvd::kvctl {
 namespace {
 
-// Each write to the target takes a round trip and an fsync, so updates are written together.
-constexpr size_t kMostGatheredKeys = 4000;
-constexpr size_t kMostGatheredBytes = size_t{4} << 20U;
 constexpr Duration kLongestGathering = std::chrono::milliseconds(20);
 constexpr Duration kNextUpdateWithin = std::chrono::milliseconds(1);
 
 constexpr Duration kCheckpointEvery = std::chrono::seconds(1);
 constexpr Duration kCopyRefreshEvery = std::chrono::seconds(30);
-
-KeyChange ChangeOfEvent(client::WatchEvent& event) {
-  if (event.kind != client::WatchEvent::Kind::kPut) return {};
-  return {.value = std::move(event.value),
-          .expires_at_ms = event.expires_at_ms,
-          .has_parts = event.has_parts};
-}
 
 KeyChanges MendsOf(const MergedPages& merged, bool repairs) {
   KeyChanges mends;
@@ -70,14 +63,15 @@ Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
 }
 
 Replicator::Replicator(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
-                       CopyState state)
+                       CopyState state, StandbyReporter* standby)
     : monitor_(monitor),
       recorder_(recorder),
       file_(file),
+      standby_(standby),
       place_{.state = state, .as_of_ms = state.as_of_ms, .repairs = state.needs_repair},
       confirmed_(place_),
       saved_(std::move(state)),
-      watch_(monitor, saved_) {}
+      watch_(monitor, saved_, FollowsWholeUpdates()) {}
 
 Result<> Replicator::Run(bool once) {
   place_.repairs |= once;
@@ -89,19 +83,21 @@ Result<> Replicator::Run(bool once) {
   return clocks_.CheckNoneLost();
 }
 
-// A watch may catch up before it can tell a time. It then has all changes from before its start.
-UnixMillis Replicator::CompleteAt() const {
-  const CopyState& state = confirmed_.state;
-  if (state.needs_sweep || state.needs_repair || has_lost_keys()) return 0;
-  return state.as_of_ms == 0 && watch_.is_caught_up() ? began_at_ : state.as_of_ms;
+Result<CopyState> Replicator::FinishStoredUpdate(const UpdateSummary& update) {
+  unfinished_ = update;
+  // The update is of no use to a target that has lost earlier ones.
+  Result<> result = Checkpoint();
+  if (result.ok() && !FollowsWholeUpdates()) DropUpdate();
+  if (result.ok() && unfinished_) result = FinishUpdate();
+  if (!result.ok()) KVD_RETURN_IF_ERROR(End(result.status()));
+  return saved_;
 }
 
 Result<> Replicator::Step() {
   RefreshIfDue();
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
-  const bool is_sweeping = Phase() == CopyPhase::kSweeping;
-  KVD_ASSIGN_OR_RETURN(const Arrived arrived, Gather(is_sweeping ? kNextUpdateWithin : kWatchTick));
-  if (!arrived.token.empty()) KVD_RETURN_IF_ERROR(Apply(arrived));
+  const Duration wait = Phase() == CopyPhase::kSweeping ? kNextUpdateWithin : kWatchTick;
+  KVD_RETURN_IF_ERROR(FollowsWholeUpdates() ? FollowWholeUpdates(wait) : FollowPlainly(wait));
   // Before the watch has caught up, a crash can still leave keys behind that no event deletes.
   if (Phase() == CopyPhase::kSweeping) KVD_RETURN_IF_ERROR(SweepOnePage());
   if (IsCheckpointDue()) KVD_RETURN_IF_ERROR(Checkpoint());
@@ -109,6 +105,11 @@ Result<> Replicator::Step() {
   if (Phase() == CopyPhase::kFollowing && place_.as_of_ms >= swept_at_) recorder_.Finish();
   monitor_.set_phase(Phase());
   return monitor_.Tick();
+}
+
+Result<> Replicator::FollowPlainly(Duration wait) {
+  KVD_ASSIGN_OR_RETURN(const Arrived arrived, Gather(wait));
+  return arrived.token.empty() ? Ok() : Apply(arrived);
 }
 
 Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
@@ -157,6 +158,8 @@ Result<> Replicator::SweepOnePage() {
     if (!is_equal) merged.unequal.push_back(pair);
   }
   if (const KeyChanges mends = MendsOf(merged, place_.repairs); !mends.empty()) {
+    // Mends belong to no update. The page is compared again once the standby knows that.
+    if (FollowsWholeUpdates()) return StopWholeUpdates();
     // The source may have gone back in time since the last update.
     KVD_RETURN_IF_ERROR(watch_.Confirm());
     KVD_RETURN_IF_ERROR(Write(mends));
@@ -173,11 +176,13 @@ void Replicator::EndSweep() {
   place_.repairs = false;
   swept_at_ = monitor_.SourceTime().value_or(0);
   PublishTime();
+  // The first update of a new atomic watch ends at a later state than any that the sweep has read.
+  AlignWatch();
 }
 
 // A target that has lost writes is complete up to no time, however far the watch is.
 void Replicator::PublishTime() {
-  if (place_.state.needs_repair || has_lost_keys()) return;
+  if (place_.state.needs_repair || clocks_.has_lost()) return;
   place_.state.as_of_ms = place_.as_of_ms;
   monitor_.OnCopied(place_.as_of_ms);
 }
@@ -190,11 +195,115 @@ Result<> Replicator::Write(const KeyChanges& changes) {
   return collections_.Copy(changes);
 }
 
+bool Replicator::FollowsWholeUpdates() const {
+  return standby_ != nullptr && !place_.state.needs_sweep && !place_.state.needs_repair;
+}
+
+Result<> Replicator::FollowWholeUpdates(Duration wait) {
+  auto next = watch_.Next(wait);
+  if (!next.ok()) return FailureOfSource(next.status(), file_.name());
+  std::optional<client::WatchUpdate>& piece = *next;
+  if (!piece) return Ok();
+  // A watch may catch up before it can tell a time. It then has all changes from before its start.
+  const UnixMillis as_of_ms =
+      piece->as_of_ms != 0 ? piece->as_of_ms : std::max(place_.as_of_ms, began_at_);
+  const UpdateSummary update{saved_.copy_id, saved_.token, piece->token, as_of_ms};
+  KVD_ASSIGN_OR_RETURN(const UpdateReceiver::Outcome outcome, receiver_.Take(*piece, update));
+  switch (outcome) {
+    case UpdateReceiver::Outcome::kOpen:
+      break;
+    case UpdateReceiver::Outcome::kEmpty:
+      OnWholeUpdate(update);
+      break;
+    case UpdateReceiver::Outcome::kStored:
+      unfinished_ = update;
+      return FinishUpdate();
+    case UpdateReceiver::Outcome::kSnapshotLost:
+      AlignWatch();
+      break;
+    case UpdateReceiver::Outcome::kUnusable:
+      return StopWholeUpdates();
+  }
+  return Ok();
+}
+
+Result<> Replicator::FinishUpdate() {
+  claim_.SetMidUpdate(true);
+  monitor_.set_mid_update(true);
+  // This does not return if a signal is already ending the process.
+  KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
+  KVD_RETURN_IF_ERROR(standby_->BeginUpdate());
+  place_.is_whole = confirmed_.is_whole = false;
+  while (unfinished_) KVD_RETURN_IF_ERROR(WriteAndConfirmUpdate());
+  monitor_.set_mid_update(false);
+  claim_.SetMidUpdate(false);
+  AlignWatch();
+  return Ok();
+}
+
+// Keeps the update if it has to be written again, because the target may have lost some of it.
+Result<> Replicator::WriteAndConfirmUpdate() {
+  if (!since_unconfirmed_) since_unconfirmed_.emplace();
+  KVD_RETURN_IF_ERROR(
+      update_file_.Read([this](UpdateEntry& entry) { return WriteUpdateEntry(entry); }));
+  KVD_ASSIGN_OR_RETURN(const bool is_written, collections_.FinishFetched());
+  if (is_written) {
+    OnWholeUpdate(*unfinished_);
+    KVD_RETURN_IF_ERROR(Checkpoint());
+  }
+  // If a collection could not be written, the source sends the changes anew. The standby stays in
+  // the middle of an update until then.
+  if (!is_written || place_.is_whole || !FollowsWholeUpdates()) DropUpdate();
+  return Ok();
+}
+
+Result<> Replicator::WriteUpdateEntry(UpdateEntry& entry) {
+  if (const auto* changes = std::get_if<KeyChanges>(&entry)) return Write(*changes);
+  auto* const fetched = std::get_if<CollectionPage>(&entry);
+  if (fetched == nullptr) return Ok();
+  clocks_.OnWrite({{fetched->key, {.expires_at_ms = fetched->page.root.expires_at}}});
+  return collections_.WriteFetched(*fetched);
+}
+
+void Replicator::OnWholeUpdate(const UpdateSummary& update) {
+  place_.state.token = update.token;
+  place_.as_of_ms = update.as_of_ms;
+  place_.is_whole = true;
+  PublishTime();
+}
+
+void Replicator::DropUpdate() {
+  unfinished_.reset();
+  update_file_.Remove();
+}
+
+// Makes the standby incomplete, so that the copy may write changes as they come. A checkpoint that
+// goes back to `confirmed_` must not undo this.
+Result<> Replicator::StopWholeUpdates() {
+  for (Place* place : {&place_, &confirmed_}) {
+    place->state.needs_sweep = true;
+    place->is_whole = false;
+  }
+  AlignWatch();
+  return Checkpoint();
+}
+
+void Replicator::AlignWatch() {
+  watch_.MoveTo(place_.state.token, FollowsWholeUpdates());
+}
+
+// A process that has not yet written a whole update leaves the standby as it was last reported.
+Result<> Replicator::ReportToStandby() {
+  if (standby_ == nullptr) return Ok();
+  if (!FollowsWholeUpdates() || clocks_.has_lost()) return standby_->ReportIncomplete();
+  return confirmed_.is_whole ? standby_->ReportWhole(confirmed_.state.as_of_ms) : Ok();
+}
+
 // Only a checkpoint ends an outage of the target, because writes need not reach all partitions.
 bool Replicator::IsCheckpointDue() const {
   return since_checkpoint_.Elapsed() >= kCheckpointEvery || monitor_.target().outage.is_out() ||
          place_.state.needs_sweep != confirmed_.state.needs_sweep ||
-         place_.repairs != confirmed_.repairs;
+         place_.repairs != confirmed_.repairs || place_.is_whole != confirmed_.is_whole;
 }
 
 Result<> Replicator::Checkpoint() {
@@ -209,22 +318,28 @@ Result<> Replicator::Checkpoint() {
   } else if (has_restarted) {
     // The target may have gone back to a moment between the last mark and the writes behind it.
     place_ = confirmed_;
-    watch_.Rewind(place_.state.token);
+    // The stored update is written again. Until then the state file keeps the token that it names.
+    if (unfinished_) return Ok();
+    AlignWatch();
   }
   place_.state.target_token = std::move(mark.token);
   confirmed_ = place_;
   since_checkpoint_ = {};
   const CopyState& state = confirmed_.state;
   const bool is_urgent = unconfirmed || mark.has_lost || state.needs_sweep != saved_.needs_sweep;
-  return is_urgent || file_.IsDue(/*had_events=*/false) ? Save(state) : Ok();
+  if (is_urgent || file_.IsDue(/*had_events=*/false)) KVD_RETURN_IF_ERROR(Save(state));
+  return ReportToStandby();
 }
 
-// The watch goes on, instead of beginning anew: its token is what shows a loss in the source.
+// The watch goes on from its token, instead of beginning anew, because that shows a loss in the
+// source.
 void Replicator::BeginRepair() {
   OnTargetWentBack(monitor_, place_.state);
   place_.repairs = true;
   place_.swept_to.reset();
   place_.sweeps_again = false;
+  place_.is_whole = false;
+  AlignWatch();
 }
 
 Result<> Replicator::Save(CopyState state) {
@@ -239,6 +354,9 @@ Result<> Replicator::Save(CopyState state) {
 
 // Saves what can be saved after a failure. Succeeds if --timeout has ended a complete copy.
 Result<> Replicator::End(const Failure& failure) {
+  if (failure.metadata.contains(kBarredCopy)) update_file_.Remove();
+  // The next start finishes the update, if the state file stays as it is.
+  if (unfinished_) return failure;
   // A feature level never falls, so a cluster that has become too old has lost history too.
   if (HasReason(failure, Reason::kHistoryLost) || HasReason(failure, Reason::kNodeTooOld)) {
     // An older token may be from before the loss, and the next start would then go on.
@@ -267,6 +385,7 @@ void Replicator::RefreshIfDue() {
 
 CopyPhase Replicator::Phase() const {
   if (!watch_.is_caught_up()) return CopyPhase::kCopying;
+  if (FollowsWholeUpdates() && !place_.is_whole) return CopyPhase::kCopying;
   return place_.state.needs_sweep || place_.repairs ? CopyPhase::kSweeping : CopyPhase::kFollowing;
 }
 

@@ -7,6 +7,11 @@
 // writes. The steps of both alternate with the updates, and each step reads both clusters anew. A
 // key that changes after a step has read the source is therefore written after that step's writes.
 //
+// A standby must never be promoted with a part of a transaction. Unless it needs a sweep, its copy
+// therefore follows an atomic watch in *whole updates*. It stores each update in a file, notes in
+// the target that it begins, writes the update, has it confirmed, and notes its end. The first copy
+// and sweeps use a plain watch, so a standby is complete only after the whole update that follows.
+//
 // The state file only ever lags behind the target, so the process may be killed at any moment.
 //
 // Threading: confined to the main thread.
@@ -25,7 +30,10 @@
 #include "client/kvctl/replicate/copy_state.h"
 #include "client/kvctl/replicate/page_merge.h"
 #include "client/kvctl/replicate/source_watch.h"
+#include "client/kvctl/replicate/standby_reporter.h"
 #include "client/kvctl/replicate/target_writer.h"
+#include "client/kvctl/replicate/update_file.h"
+#include "client/kvctl/replicate/update_receiver.h"
 #include "client/kvctl/watch/state_file.h"
 
 namespace kvd::kvctl {
@@ -37,18 +45,18 @@ Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
 class Replicator {
  public:
   // The recorder saves what the target had, and is finished when the copy is first complete.
-  // REQUIRES: `file` holds `state`, and the sessions are pinned to its clusters.
-  Replicator(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file, CopyState state);
+  // REQUIRES: `file` holds `state`, and the sessions are pinned to its clusters. `standby` is
+  // null if the target is none, and otherwise started.
+  Replicator(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file, CopyState state,
+             StandbyReporter* standby = nullptr);
 
   // Copies until it fails. With `once` it returns after a repair, when the target has all that the
   // source had at the start. If --timeout ends it, it succeeds if the copy is complete.
   Result<> Run(bool once);
 
-  // The source's time up to which the target has confirmed all changes. 0: it is not complete.
-  [[nodiscard]] UnixMillis CompleteAt() const;
-
-  // Whether keys that live in the source have expired in the target, because its clock is ahead.
-  [[nodiscard]] bool has_lost_keys() const { return clocks_.has_lost(); }
+  // Instead of Run(): finishes an update that an earlier process has stored, and returns the state
+  // that it has saved. It does not need the source.
+  Result<CopyState> FinishStoredUpdate(const UpdateSummary& update);
 
  private:
   // The updates that have arrived together.
@@ -67,15 +75,28 @@ class Replicator {
     bool repairs = false;                   // The next or running sweep is a repair.
     std::optional<std::string> swept_to{};  // The last key that the running sweep has compared.
     bool sweeps_again = false;              // A restart has come since the running sweep began.
+    bool is_whole = false;  // The standby has exactly the state behind a whole update.
   };
 
   Result<> Step();
+  Result<> FollowPlainly(Duration wait);
   Result<Arrived> Gather(Duration wait);
   Result<> Apply(const Arrived& arrived);
   Result<> SweepOnePage();
   void EndSweep();
   void PublishTime();
   Result<> Write(const KeyChanges& changes);
+
+  [[nodiscard]] bool FollowsWholeUpdates() const;
+  Result<> FollowWholeUpdates(Duration wait);
+  Result<> FinishUpdate();
+  Result<> WriteAndConfirmUpdate();
+  Result<> WriteUpdateEntry(UpdateEntry& entry);
+  void OnWholeUpdate(const UpdateSummary& update);
+  void DropUpdate();
+  Result<> StopWholeUpdates();
+  void AlignWatch();
+  Result<> ReportToStandby();
 
   [[nodiscard]] bool IsCheckpointDue() const;
   Result<> Checkpoint();
@@ -89,6 +110,7 @@ class Replicator {
   CopyMonitor& monitor_;
   UndoRecorder& recorder_;
   StateFile& file_;
+  StandbyReporter* const standby_;
   const UnixMillis began_at_ = monitor_.SourceTime().value_or(0);
   Place place_;
   Place confirmed_;  // At the last checkpoint.
@@ -98,7 +120,10 @@ class Replicator {
   TargetWriter writer_{monitor_, recorder_, claim_};
   CollectionCopier collections_{monitor_, recorder_, claim_, watch_, writer_};
   ClockCheck clocks_{monitor_};
-  UnixMillis swept_at_ = 0;                     // The source's time at the end of the last sweep.
+  UpdateFile update_file_{file_.name()};
+  UpdateReceiver receiver_{monitor_, collections_, update_file_, saved_.prefix};
+  std::optional<UpdateSummary> unfinished_;  // The update in `update_file_`, until it is confirmed.
+  UnixMillis swept_at_ = 0;                  // The source's time at the end of the last sweep.
   std::optional<Stopwatch> since_unconfirmed_;  // Since the first write behind the last checkpoint.
   Stopwatch since_checkpoint_;
   std::optional<Stopwatch> since_refresh_;

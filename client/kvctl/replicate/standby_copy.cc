@@ -4,7 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
-#include <future>
+#include <optional>
 #include <random>
 #include <string>
 #include <utility>
@@ -15,7 +15,10 @@
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/replicator.h"
+#include "client/kvctl/replicate/standby_reporter.h"
 #include "client/kvctl/replicate/takeover.h"
+#include "client/kvctl/replicate/update_file.h"
+#include "client/kvctl/transfer/cluster_clock.h"
 #include "common/standby.h"
 
 namespace kvd::kvctl {
@@ -95,52 +98,19 @@ Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, State
   return standby;
 }
 
-// Fails only if the copy cannot go on. The copy's other calls report outages.
-Result<> ReportStandbyProgress(const client::Admin& admin, const Standby& standby,
-                               UnixMillis complete_at) {
-  const auto reported = admin.StandbyProgress(standby, complete_at, {.timeout = kPollLimit});
-  if (reported.ok()) return Ok();
-  if (reported.error().metadata.contains(kBarredCopy)) return reported.error();
-  if (reported.error().reason != Reason::kNotFound) return Ok();
-  // The target has gone back to a time before it was a standby.
-  const auto begun = admin.SetStandby(standby, {.timeout = kPollLimit});
-  if (!begun.ok() && begun.error().reason == Reason::kJobConflict) return begun.error();
-  return Ok();
+// Removes what is left of earlier updates, unless the copy has to finish one.
+std::optional<UpdateSummary> FindInterruptedUpdate(CopyMonitor& monitor, const StateFile& file,
+                                                   const CopyState& state) {
+  const UpdateFile updates(file.name());
+  const Result<std::optional<UpdateSummary>> found = updates.FindUnfinished(state);
+  if (found.ok() && *found) return *found;
+  if (!found.ok()) {
+    monitor.Warn("LOCAL_FILE",
+                 found.status().message + "; the copy needs the source to finish its last update");
+  }
+  updates.Remove();
+  return std::nullopt;
 }
-
-// Reports in the background, one report at a time.
-class StandbyReporter {
- public:
-  StandbyReporter(const Session& target, Standby standby)
-      : target_(target), standby_(std::move(standby)) {}
-
-  // A promotion goes by whether the copy is complete, so a change of that is waited for.
-  Result<> Tick(UnixMillis complete_at) {
-    const bool is_complete = complete_at != 0;
-    if (std::exchange(was_complete_, is_complete) != is_complete) return ReportNow(complete_at);
-    const bool is_busy =
-        report_.valid() && report_.wait_for(Duration::zero()) != std::future_status::ready;
-    return is_busy ? Ok() : Send(complete_at);
-  }
-
-  Result<> ReportNow(UnixMillis complete_at) {
-    KVD_RETURN_IF_ERROR(Send(complete_at));
-    return report_.get();
-  }
-
- private:
-  Result<> Send(UnixMillis complete_at) {
-    if (report_.valid()) KVD_RETURN_IF_ERROR(report_.get());
-    report_ = std::async(std::launch::async, ReportStandbyProgress,
-                         client::Admin(target_.cluster()), standby_, complete_at);
-    return Ok();
-  }
-
-  const Session& target_;
-  const Standby standby_;
-  bool was_complete_ = false;
-  std::future<Result<>> report_;
-};
 
 }  // namespace
 
@@ -154,15 +124,36 @@ NodePredicate EnforcesStandbys(uint32_t revision) {
 Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
                        CopyState& state, bool once) {
   KVD_ASSIGN_OR_RETURN(Standby standby, BeginStandby(monitor, recorder, file, state));
-  StandbyReporter reporter(monitor.target().session, std::move(standby));
-  Replicator replicator(monitor, recorder, file, state);
-  monitor.BeforeEachReport([&] { return reporter.Tick(replicator.CompleteAt()); });
-  Result<> ended = replicator.Run(once);
-  monitor.BeforeEachReport(nullptr);
-  if (ended.ok()) return reporter.ReportNow(replicator.CompleteAt());
-  // The last report may still call the copy complete, and a promotion would rely on that.
-  if (replicator.has_lost_keys()) monitor.source().session.Report(reporter.ReportNow(0));
-  return ended;
+  StandbyReporter reporter(monitor, std::move(standby));
+  KVD_RETURN_IF_ERROR(reporter.Start());
+  KVD_RETURN_IF_ERROR(Replicator(monitor, recorder, file, state, &reporter).Run(once));
+  return reporter.Flush();
+}
+
+Result<> FinishInterruptedUpdate(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
+                                 CopyState& state) {
+  const std::optional<UpdateSummary> update = FindInterruptedUpdate(monitor, file, state);
+  if (!update) return Ok();
+  CopySide& target = monitor.target();
+  KVD_ASSIGN_OR_RETURN(const Uuid target_id, monitor.Identify(target));
+  KVD_RETURN_IF_ERROR(CheckSameCluster("the target", state.target, target_id, file.name()));
+  KVD_RETURN_IF_ERROR(target.session.ActAsCopy(state.copy_id));
+  UndoRecorder recorder(target.session, line, monitor.ReaderOf(target));
+  if (!state.undo_record.empty()) {
+    KVD_ASSIGN_OR_RETURN(const client::ClusterStatus status, monitor.StatusOf(target));
+    KVD_RETURN_IF_ERROR(recorder.Resume(state.undo_record, ClusterClock(status).Now()));
+  }
+  // Only the source knows its name. The standby gets it again when the copy goes on.
+  StandbyReporter reporter(monitor, {.prefix = state.prefix,
+                                     .copy_id = state.copy_id,
+                                     .source = state.source,
+                                     .source_name = state.source.ToString()});
+  KVD_RETURN_IF_ERROR(reporter.Start());
+  Replicator replicator(monitor, recorder, file, state, &reporter);
+  KVD_ASSIGN_OR_RETURN(state, replicator.FinishStoredUpdate(*update));
+  monitor.EraseLine();
+  if (!state.needs_repair) monitor.source().session.Note("the interrupted update is finished");
+  return Ok();
 }
 
 }  // namespace kvd::kvctl

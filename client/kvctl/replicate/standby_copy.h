@@ -1,5 +1,4 @@
-// Makes the target of a copy a standby (common/standby.h), runs the copy, and tells the target
-// every second how far it is. The answer shows a promotion also to an idle copy.
+// Makes the target of a copy a standby (common/standby.h), and runs the copy.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -7,6 +6,7 @@
 #include <cstdint>
 
 #include "client/kvctl/bulk/undo_recorder.h"
+#include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/replicate/copy_monitor.h"
@@ -19,6 +19,11 @@ namespace kvd::kvctl {
 // the target has refused it. REQUIRES: as for a Replicator.
 Result<> CopyToStandby(CopyMonitor& monitor, UndoRecorder& recorder, StateFile& file,
                        CopyState& state, bool once);
+
+// Finishes the update that an earlier process has stored beside `file`, if there is one, and then
+// changes `state` as `file` was changed. This needs only the target, and pins its session.
+Result<> FinishInterruptedUpdate(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
+                                 CopyState& state);
 
 // Also holds for a node that is down: it owns nothing, and must not keep a copy from starting.
 [[nodiscard]] NodePredicate EnforcesStandbys(uint32_t revision);

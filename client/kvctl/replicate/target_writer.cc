@@ -15,6 +15,13 @@ constexpr Duration kSlowWrite = std::chrono::seconds(2);
 
 }  // namespace
 
+KeyChange ChangeOfEvent(client::WatchEvent& event) {
+  if (event.kind != client::WatchEvent::Kind::kPut) return {};
+  return {.value = std::move(event.value),
+          .expires_at_ms = event.expires_at_ms,
+          .has_parts = event.has_parts};
+}
+
 client::Error WithKeyAndAdvice(client::Error error, const std::string& key) {
   error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
   if (error.reason == Reason::kValueTooLarge || error.reason == Reason::kKeyTooLarge) {

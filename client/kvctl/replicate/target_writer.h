@@ -3,6 +3,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
+#include "client/watch.h"
 #include "common/clock.h"
 
 namespace kvd::kvctl {
@@ -23,6 +25,13 @@ struct KeyChange {
 
 // One change per key, so that their order does not matter.
 using KeyChanges = std::map<std::string, KeyChange>;
+
+// Each write to the target takes a round trip and an fsync, so up to this much is written together.
+inline constexpr size_t kMostGatheredKeys = 4000;
+inline constexpr size_t kMostGatheredBytes = size_t{4} << 20U;
+
+// Moves the value out of `event`. REQUIRES: the event is no restart.
+[[nodiscard]] KeyChange ChangeOfEvent(client::WatchEvent& event);
 
 // The error of a write to the target, as the user gets it.
 [[nodiscard]] client::Error WithKeyAndAdvice(client::Error error, const std::string& key);

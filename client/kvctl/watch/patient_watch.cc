@@ -28,8 +28,10 @@ Result<std::optional<client::WatchUpdate>> PatientWatch::Next(Duration wait) {
     since_events_.reset();
     discovers_after_outage_ = true;
   } else if (const std::optional<client::WatchUpdate>& update = *next) {
-    options_.resume = update->token;
-    is_caught_up_ = update->caught_up;
+    if (!update->more) {
+      options_.resume = update->token;
+      is_caught_up_ = update->caught_up;
+    }
     NoteProgress(*update);
     return *std::move(next);
   }
