@@ -112,10 +112,10 @@ class Nodes:
         eventually("all nodes are ready", self.cluster.is_ready)
         self.kvctl("put", key, "")
         eventually("all nodes have the key", lambda: all(
-            self._has_applied(name, key) for name in self.names))
+            self.has_applied(name, key) for name in self.names))
         self.heal()
 
-    def _has_applied(self, name: str, key: str) -> bool:
+    def has_applied(self, name: str, key: str) -> bool:
         """The answer to a stale read names the node that has served it as its owner."""
         found = self.kvctl("get", key, "--consistency", "stale", "-e", self.cluster.endpoints(name))
         return bool(found) and json.loads(found)["owner"] == name

@@ -86,8 +86,8 @@ def increments_count_once_when_the_owner_is_killed_frozen_or_stopped(stage: Stag
 def without_a_majority_a_write_is_refused_or_unknown_and_a_new_client_waits(stage: Stage) -> None:
     stage.open()
     stage.each(lambda me: me.ok("put", key="k", value="v"))
-    stage.each(lambda me: eventually("n1 has the key", lambda: me.ok(
-        "get", key="k", stale=True)["found"]))
+    stage.each(lambda me: eventually("n1 has the key",
+                                     lambda: stage.nodes.has_applied("n1", me.space + "k")))
     stage.nodes.kill("n2")
     stage.nodes.kill("n3")
     early = stage.each(lambda me: increment(me, "early", timeout_ms=1000))
