@@ -214,7 +214,7 @@ void MeasureClientsBesideBackup(const Plan& plan, const KvdNodes& nodes, uint64_
   PrintHeader();
   for (const auto& [name, operation] :
        {std::pair{"get", Operation::kGet}, std::pair{"put", Operation::kPut}}) {
-    const Figure& figure = AddFigure(findings, {name, {alone.Of(operation), beside.Of(operation)}});
+    const Figure figure = AddFigure(findings, {name, {alone.Of(operation), beside.Of(operation)}});
     findings.ratios[fmt::format("backup_{}_p99", name)] =
         figure.standings[1].typical.p99_ms / figure.standings[0].typical.p99_ms;
   }

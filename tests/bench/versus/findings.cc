@@ -135,7 +135,7 @@ std::string ToTable(const Findings& findings) {
   return table;
 }
 
-const Figure& AddFigure(Findings& findings, Figure figure) {
+Figure AddFigure(Findings& findings, Figure figure) {
   findings.itself.push_back(std::move(figure));
   Print(findings.itself.back());
   return findings.itself.back();

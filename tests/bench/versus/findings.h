@@ -48,7 +48,7 @@ struct Series {
 // In Markdown: a row for each figure, a column for each series in them, throughput and p99.
 [[nodiscard]] std::string ToTable(const Findings& findings);
 
-// Adds a figure to `itself`, and prints it.
-const Figure& AddFigure(Findings& findings, Figure figure);
+// Adds a figure to `itself`, prints it, and returns a copy.
+Figure AddFigure(Findings& findings, Figure figure);
 
 }  // namespace kvd::bench

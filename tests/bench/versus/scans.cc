@@ -185,7 +185,7 @@ void CompareScans(const Plan& plan, uint64_t keys, Findings& findings) {
   stores.PrintMemory("before");
   PrintHeader();
   const auto measure = [&](const std::string& range, const std::vector<Contestant>& contestants) {
-    const Figure& figure =
+    const Figure figure =
         AddFigure(findings, Measure(fmt::format("{} {}", range, keys), contestants, plan.rounds));
     const Standing& ours = figure.standings[0];
     const Standing& other = figure.standings[1];

@@ -94,7 +94,7 @@ void PrintDelivered(const std::string& store, const Delivered& all, size_t watch
 
 class WatchedStores {
  public:
-  const Figure& AddFigureOf(const DeliveryLoad& load, int rounds, Findings& findings) const {
+  Figure AddFigureOf(const DeliveryLoad& load, int rounds, Findings& findings) const {
     Delivered of_kvd;
     Delivered of_etcd;
     const auto turn = [&load](const WatchedStore& store, Delivered& all) {
@@ -102,7 +102,7 @@ class WatchedStores {
       all.Add(delivered);
       return delivered.Result();
     };
-    const Figure& figure = AddFigure(
+    Figure figure = AddFigure(
         findings, Measure(fmt::format("watch, {}>{}", load.writers, load.watchers),
                           {{"kvd", [&] { return turn(KvdStore(), of_kvd); }, kvd_.pids()},
                            {"etcd", [&] { return turn(EtcdStore(), of_etcd); }, etcd_.pids()}},
