@@ -27,7 +27,7 @@ void SharedMoments::Ask(const WatchQuery& query, Duration interval, bool with_sn
   wanted.with_snapshot = wanted.with_snapshot || with_snapshot;
   if (!is_new) return;
   wanted.is_wide = WatchedPartitions(query, shard_.context.topology->key_placement()).size() > 1;
-  TurnsOf(wanted).emplace(shard_.context.now, at->first);
+  (wanted.is_wide ? quiet_turns_ : narrow_turns_).emplace(shard_.context.now, at->first);
 }
 
 void SharedMoments::OnUsed(const Moment& moment) {
@@ -35,23 +35,30 @@ void SharedMoments::OnUsed(const Moment& moment) {
 }
 
 Instant SharedMoments::NextWakeAt() const {
-  return std::min(FirstTurnOf(narrow_turns_), std::max(FirstTurnOf(wide_turns_), next_batch_at_));
+  const Instant wide = std::min(FirstTurnOf(quiet_turns_), FirstTurnOf(busy_turns_));
+  return std::min(FirstTurnOf(narrow_turns_), std::max(wide, next_batch_at_));
 }
 
 void SharedMoments::Settle(const std::function<bool(WatchId)>& is_open) {
   const Instant now = shard_.context.now;
   while (FirstTurnOf(narrow_turns_) <= now) TakeTurn(narrow_turns_, is_open);
-  if (next_batch_at_ <= now) {
-    batch_ = {.number = batch_.number + 1, .began = now};
-    while (FirstTurnOf(wide_turns_) <= now && batch_.partitions < kMaxBatchPartitions) {
-      TakeTurn(wide_turns_, is_open);
-    }
-    // A hold takes about three round trips, and distant writers must get their pause too.
-    if (batch_.running > 0) {
-      next_batch_at_ = now + kBatchWithin + 3 * (1 + kPausePerHoldTime) * shard_.replicas->Slack();
-    }
-  }
+  if (next_batch_at_ <= now) BeginBatch(is_open);
   for (const uint64_t id : std::exchange(*unused_snapshots_, {})) shard_.cuts.Release(id);
+}
+
+void SharedMoments::BeginBatch(const std::function<bool(WatchId)>& is_open) {
+  const Instant now = shard_.context.now;
+  batch_ = {.number = batch_.number + 1, .began = now};
+  const auto fill = [&](Turns& turns, size_t partitions) {
+    while (FirstTurnOf(turns) <= now && batch_.partitions < partitions) TakeTurn(turns, is_open);
+  };
+  fill(quiet_turns_, kMaxBatchPartitions / 2);
+  fill(busy_turns_, kMaxBatchPartitions);
+  fill(quiet_turns_, kMaxBatchPartitions);
+  if (batch_.running == 0) return;
+
+  // A hold takes about three round trips, and distant writers must get their pause too.
+  next_batch_at_ = now + kBatchWithin + 3 * (1 + kPausePerHoldTime) * shard_.replicas->Slack();
 }
 
 void SharedMoments::TakeTurn(Turns& turns, const std::function<bool(WatchId)>& is_open) {
@@ -108,7 +115,7 @@ void SharedMoments::OnGathered(const Keys& keys, Moment moment, WatchedState::Ou
   Wanted& wanted = wanted_.at(keys);
   const auto* state = std::get_if<WatchedState>(&outcome);
   const Duration spacing = state != nullptr ? std::max(kHoldEvery, keys.interval) : kHoldEvery;
-  TurnsOf(wanted).emplace(wanted.began + spacing, keys);
+  (wanted.is_wide ? busy_turns_ : narrow_turns_).emplace(wanted.began + spacing, keys);
   if (state == nullptr) {
     if (shard_.context.now < *wanted.gives_up_at) return;
     ended_.push_back({std::exchange(wanted.watches, {}), std::get<Refusal>(std::move(outcome))});

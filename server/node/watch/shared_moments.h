@@ -4,7 +4,8 @@
 // A hold of all partitions is costly, and the prefixes of different watches may have the same
 // writers. These holds therefore begin together, in batches, with a pause after each batch. That
 // bounds their share of the CPU and of the writers' time, however many prefixes are watched. If
-// many are busy, each gets fewer moments, in the order in which they became due.
+// many are busy, each gets fewer moments, in the order in which they became due. Half of each batch
+// is reserved for prefixes that were quiet, so that they do not wait for all the busy ones.
 //
 // A hold that is refused is repeated for the time of a request before its watches are told.
 //
@@ -108,9 +109,7 @@ class SharedMoments {
     size_t running = 0;
   };
 
-  [[nodiscard]] Turns& TurnsOf(const Wanted& wanted) {
-    return wanted.is_wide ? wide_turns_ : narrow_turns_;
-  }
+  void BeginBatch(const std::function<bool(WatchId)>& is_open);
   void TakeTurn(Turns& turns, const std::function<bool(WatchId)>& is_open);
   void Begin(const Keys& keys, Wanted& wanted);
   void OnHoldOfBatchEnded();
@@ -124,7 +123,8 @@ class SharedMoments {
   const SnapshotLease::UnusedIds unused_snapshots_ = std::make_shared<std::vector<uint64_t>>();
   std::map<Keys, Wanted> wanted_;
   Turns narrow_turns_;
-  Turns wide_turns_;
+  Turns quiet_turns_;  // Wide keys that have had no hold lately.
+  Turns busy_turns_;   // The other wide keys.
   Batch batch_;
   Instant next_batch_at_ = Instant::min();
   std::vector<Ended> ended_;

@@ -214,6 +214,7 @@ TEST(AtomicWatchCrowdTest, BusyPrefixesTakeTurnsWithinOneBudgetOfHolds) {
   constexpr uint32_t kPartitions = 256;
   World world({.partitions = kPartitions});
   std::vector<AtomicMirror> mirrors;
+  mirrors.reserve(20);
   for (int i = 0; i < 20; ++i) {
     mirrors.emplace_back(world, kN3, WatchRequest{.query = {fmt::format("{}/", i)}});
   }
@@ -234,6 +235,35 @@ TEST(AtomicWatchCrowdTest, BusyPrefixesTakeTurnsWithinOneBudgetOfHolds) {
   EXPECT_LE(states,
             static_cast<size_t>(allowed) + SharedMoments::kMaxBatchPartitions / kPartitions);
   for (AtomicMirror& mirror : mirrors) EXPECT_EQ(mirror.Read(2s).back(), "19");
+}
+
+TEST(AtomicWatchCrowdTest, AQuietPrefixDoesNotWaitForAllTheBusyOnes) {
+  World world({.partitions = 256});
+  std::vector<AtomicMirror> busy;
+  busy.reserve(64);
+  for (int i = 0; i < 64; ++i) {
+    busy.emplace_back(world, kN3, WatchRequest{.query = {fmt::format("{}/", i)}});
+  }
+  AtomicMirror quiet(world, kN3, {.query = {"quiet/"}});
+  // Changes all busy prefixes, and returns how many states their mirrors have shown so far.
+  const auto write_and_read = [&] {
+    size_t states = 0;
+    for (size_t i = 0; i < busy.size(); ++i) {
+      (void)world.InTime(world.Put(kN3, fmt::format("{}/key", i), "busy"));
+      busy[i].ReadOnce();
+      states += busy[i].states.size();
+    }
+    world.Pass(100ms);
+    quiet.ReadOnce();
+    return states;
+  };
+  size_t before = 0;
+  while (before < 2 * busy.size()) before = write_and_read();
+  (void)world.InTime(world.Put(kN3, "quiet/key", "1"));
+  size_t after = before;
+  while (quiet.states.empty() && after < 4 * busy.size()) after = write_and_read();
+  EXPECT_THAT(quiet.states, ElementsAre("1"));
+  EXPECT_LE(after - before, 2 * SharedMoments::kMaxBatchPartitions / 256);
 }
 
 TEST_F(AtomicWatchTest, AStuckHoldDoesNotStopTheWatchesOfOtherPrefixes) {
