@@ -69,7 +69,7 @@ class Mirror {
   [[nodiscard]] std::map<std::string, Entry> All() const;
 
   // How long ago the mirror last learned that it follows all partitions. Two seconds at most
-  // while all is well.
+  // while all is well, unless the node serves very many busy prefixes.
   [[nodiscard]] Duration age() const;
 
  private:

@@ -160,7 +160,7 @@ func (m *Mirror) All() map[string]Entry {
 }
 
 // Age says how long ago the mirror last knew that it was up to date. That is two seconds at most
-// while all is well.
+// while all is well, unless the node serves very many busy prefixes.
 func (m *Mirror) Age() time.Duration {
 	if m == nil {
 		warnOfNilMirror()

@@ -84,7 +84,10 @@ export class Mirror implements Iterable<Entry> {
     return mirror;
   }
 
-  /** Milliseconds since the mirror last learned that it is up to date. 2000 at most if it is. */
+  /**
+   * Milliseconds since the mirror last learned that it is up to date. That is at most 2000 while
+   * all is well, unless the node serves very many busy prefixes.
+   */
   get age(): number {
     return now() - this.#currentAt;
   }

@@ -82,7 +82,10 @@ class BaseMirror(Mapping[Any, bytes]):
 
     @property
     def age(self) -> float:
-        """The seconds since the map was last known to be current. At most 2 while all is well."""
+        """The seconds since the map was last known to be current.
+
+        That is at most 2 while all is well, unless the node serves very many busy prefixes.
+        """
         return now() - self._current_at
 
     def close(self) -> None:
