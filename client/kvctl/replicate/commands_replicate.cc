@@ -153,15 +153,19 @@ Result<> BeginCopy(CopyMonitor& monitor, const CommandLine& line, UndoRecorder& 
   return file.Write(CopyStateText(state));
 }
 
-// Keeps `file` true while the source is away, because a switch-over goes by it.
+// Keeps `file` and the standby true while the source is away, because a switch-over goes by them.
 Result<> CheckTargetAlone(CopyMonitor& monitor, StateFile& file, CopyState& state) {
   KVD_ASSIGN_OR_RETURN(const Uuid target, monitor.Identify(monitor.target()));
   KVD_RETURN_IF_ERROR(CheckSameCluster("the target", state.target, target, file.name()));
   KVD_ASSIGN_OR_RETURN(TargetMark mark, MarkTarget(monitor, state.prefix, state.target_token));
-  if (!mark.has_lost) return Ok();
-  OnTargetWentBack(monitor, state);
-  state.target_token = std::move(mark.token);
-  return file.Write(CopyStateText(state));
+  if (mark.has_lost) {
+    OnTargetWentBack(monitor, state);
+    state.target_token = std::move(mark.token);
+    KVD_RETURN_IF_ERROR(file.Write(CopyStateText(state)));
+  }
+  const Result<> reported = ReportLossToStandby(monitor, state);
+  if (!reported.ok()) return ExplainStop(reported.status(), state, file.name());
+  return Ok();
 }
 
 // Waits for both clusters, and returns the state to go on from.

@@ -98,18 +98,27 @@ Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, State
   return standby;
 }
 
-// Removes what is left of earlier updates, unless the copy has to finish one.
+// Only the source knows its name. The standby gets it again when the copy goes on.
+Standby StandbyWithoutSource(const CopyState& state) {
+  return {.prefix = state.prefix,
+          .copy_id = state.copy_id,
+          .source = state.source,
+          .source_name = state.source.ToString()};
+}
+
+// Removes what is left of earlier updates, unless the copy has to finish one. A file that cannot be
+// read stays until the next update replaces it, because the fault may pass.
 std::optional<UpdateSummary> FindInterruptedUpdate(CopyMonitor& monitor, const StateFile& file,
                                                    const CopyState& state) {
   const UpdateFile updates(file.name());
   const Result<std::optional<UpdateSummary>> found = updates.FindUnfinished(state);
-  if (found.ok() && *found) return *found;
   if (!found.ok()) {
     monitor.Warn("LOCAL_FILE",
                  found.status().message + "; the copy needs the source to finish its last update");
+    return std::nullopt;
   }
-  updates.Remove();
-  return std::nullopt;
+  if (!*found) updates.Remove();
+  return *found;
 }
 
 }  // namespace
@@ -143,17 +152,23 @@ Result<> FinishInterruptedUpdate(CopyMonitor& monitor, const CommandLine& line, 
     KVD_ASSIGN_OR_RETURN(const client::ClusterStatus status, monitor.StatusOf(target));
     KVD_RETURN_IF_ERROR(recorder.Resume(state.undo_record, ClusterClock(status).Now()));
   }
-  // Only the source knows its name. The standby gets it again when the copy goes on.
-  StandbyReporter reporter(monitor, {.prefix = state.prefix,
-                                     .copy_id = state.copy_id,
-                                     .source = state.source,
-                                     .source_name = state.source.ToString()});
+  StandbyReporter reporter(monitor, StandbyWithoutSource(state));
   KVD_RETURN_IF_ERROR(reporter.Start());
   Replicator replicator(monitor, recorder, file, state, &reporter);
   KVD_ASSIGN_OR_RETURN(state, replicator.FinishStoredUpdate(*update));
   monitor.EraseLine();
-  if (!state.needs_repair) monitor.source().session.Note("the interrupted update is finished");
+  const bool is_finished = !state.needs_repair && state.token == update->token;
+  monitor.source().session.Note(is_finished ? "the interrupted update is finished"
+                                            : "the interrupted update needs the source");
   return Ok();
+}
+
+Result<> ReportLossToStandby(CopyMonitor& monitor, const CopyState& state) {
+  if (state.copy_id == 0 || !state.needs_repair) return Ok();
+  KVD_RETURN_IF_ERROR(monitor.target().session.ActAsCopy(state.copy_id));
+  StandbyReporter reporter(monitor, StandbyWithoutSource(state));
+  KVD_RETURN_IF_ERROR(reporter.Start());
+  return reporter.ReportIncomplete();
 }
 
 }  // namespace kvd::kvctl

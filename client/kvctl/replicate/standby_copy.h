@@ -28,4 +28,8 @@ Result<> FinishInterruptedUpdate(CopyMonitor& monitor, const CommandLine& line, 
 // Also holds for a node that is down: it owns nothing, and must not keep a copy from starting.
 [[nodiscard]] NodePredicate EnforcesStandbys(uint32_t revision);
 
+// Tells the standby of a copy that needs a repair that it is incomplete. It does not need the
+// source. REQUIRES: the target's session is pinned to the cluster of `state`.
+Result<> ReportLossToStandby(CopyMonitor& monitor, const CopyState& state);
+
 }  // namespace kvd::kvctl

@@ -315,6 +315,22 @@ TEST_F(ReplicateTest, ATargetThatHasGoneBackIsNoticedWithoutTheSource) {
   EXPECT_TRUE(BecomesEqual()) << copy.err();
 }
 
+TEST_F(ReplicateTest, AStandbyThatHasGoneBackIsMarkedIncompleteWithoutTheSource) {
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once", "--standby"})).code, 0);
+  TakeSnapshot(target_);
+  WriteMany(source_, 0, 20, 1, "v");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  source_.Kill(1);
+  ReturnToSnapshot(target_);
+
+  const Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "waiting for the source")) << copy.err();
+  const Finished refused = target_.Kvctl({"promote", "--timeout", "50s"});
+  EXPECT_EQ(refused.code, 10) << refused;
+  source_.Start(1);
+  EXPECT_TRUE(BecomesEqual()) << copy.err();
+}
+
 TEST_F(ReplicateTest, CompareWarnsOfAPrefixWithoutKeys) {
   EXPECT_THAT(Compare({"typo/"}).err, HasSubstr("neither cluster has a key"));
 }
