@@ -165,19 +165,25 @@ Result<StandbyState> PreparePromotion(Session& session, const CommandLine& line,
 }
 
 // The copy is barred by now, so its last report is final. That differs from the one before the
-// promotion only if the pause had lapsed, or if the copy has found a loss.
-StandbyLag LagAfterPromotion(Session& session, const Standby& standby, const StandbyLag& before,
-                             const ClusterClock& clock) {
+// promotion if the pause had lapsed, or if the copy has found that it needs a sweep.
+Result<StandbyState> StateAfterPromotion(Session& session, const Standby& standby) {
   const auto state =
-      client::Admin(session.cluster()).GetStandbyState(standby, {.timeout = PollTimeout(session)});
-  if (!state.ok()) return before;
-  const StandbyLag after = LagOfStandby(*state, clock.Now());
-  if (before.is_complete() && !after.is_complete()) {
-    session.Warn("COPY_INCOMPLETE",
-                 "the copy became incomplete just before the promotion took effect; check the keys "
-                 "before clients use them");
-  }
-  return after;
+      client::Admin(session.cluster()).GetStandbyState(standby, {.timeout = session.TimeLeft()});
+  if (state.ok()) return *state;
+  return NotDoneInTime(fmt::format(
+      "the promotion is decided, but it is unknown whether the copy was complete then ({}); repeat "
+      "the command",
+      state.error().message));
+}
+
+// A promotion cannot be taken back, but a script must not go on to move the clients.
+Failure FailureOfIncompletePromotion(const Standby& standby, const StandbyLag& lag) {
+  return {.exit_code = ExitCode::kUnsafe,
+          .reason = "COPY_INCOMPLETE",
+          .message = fmt::format("promote: {} is promoted and accepts writes, but {}. Check the "
+                                 "keys before clients use them, and add --allow-incomplete to "
+                                 "accept them",
+                                 ShowKey(standby.prefix), StandbyLagText(lag))};
 }
 
 Result<uint32_t> CommitPromotion(Session& session, Standby standby) {
@@ -211,8 +217,8 @@ Result<> PrintPromotion(Session& session, const Standby& standby, const StandbyL
   const bool is_whole = lag.is_complete() && lag.state.sequence != 0;
   const std::string_view caveat =
       lag.is_complete() && !is_whole
-          ? "it may have a part of a transaction, because the copy or this cluster is too old\n"
-            "to keep them whole\n"
+          ? "it may have a part of a transaction, because the copy or one of the clusters is\n"
+            "too old to keep them whole\n"
           : "";
   if (session.json()) {
     nlohmann::ordered_json object = StandbyObject(standby);
@@ -242,14 +248,19 @@ Result<> Promote(Session& session, const CommandLine& line) {
   if (!status.ok()) return status.error();
   KVD_ASSIGN_OR_RETURN(const Standby standby, ChooseStandby(*status, prefix));
   const ClusterClock clock(*status);
-  KVD_ASSIGN_OR_RETURN(const StandbyState state, PreparePromotion(session, line, standby, clock));
+  KVD_ASSIGN_OR_RETURN(StandbyState state, PreparePromotion(session, line, standby, clock));
 
   const LastWords words(InterruptedText(session, "the promotion may take effect; run it again"));
   KVD_ASSIGN_OR_RETURN(const uint32_t revision, CommitPromotion(session, standby));
-  const StandbyLag lag =
-      LagAfterPromotion(session, standby, LagOfStandby(state, clock.Now()), clock);
+  if (!standby.is_promoted) {
+    KVD_ASSIGN_OR_RETURN(state, StateAfterPromotion(session, standby));
+  }
+  const StandbyLag lag = LagOfStandby(state, clock.Now());
   NoteIfNoClientMayUse(session, standby.prefix);
   KVD_RETURN_IF_ERROR(AwaitPromoted(session, revision, lag));
+  if (!lag.is_complete() && !line.Has("allow-incomplete")) {
+    return FailureOfIncompletePromotion(standby, lag);
+  }
   return PrintPromotion(session, standby, lag);
 }
 

@@ -207,7 +207,7 @@ Result<> Replicator::FollowWholeUpdates(Duration wait) {
   // A watch may catch up before it can tell a time. It then has all changes from before its start.
   const UnixMillis as_of_ms =
       piece->as_of_ms != 0 ? piece->as_of_ms : std::max(place_.as_of_ms, began_at_);
-  const UpdateSummary update{saved_.copy_id, saved_.token, piece->token, as_of_ms};
+  UpdateSummary update{saved_.copy_id, saved_.token, piece->token, as_of_ms};
   KVD_ASSIGN_OR_RETURN(const UpdateReceiver::Outcome outcome, receiver_.Take(*piece, update));
   switch (outcome) {
     case UpdateReceiver::Outcome::kOpen:
@@ -269,6 +269,7 @@ void Replicator::OnWholeUpdate(const UpdateSummary& update) {
   place_.state.token = update.token;
   place_.as_of_ms = update.as_of_ms;
   place_.is_whole = true;
+  place_.is_one_state = update.is_one_state;
   PublishTime();
 }
 
@@ -296,7 +297,8 @@ void Replicator::AlignWatch() {
 Result<> Replicator::ReportToStandby() {
   if (standby_ == nullptr) return Ok();
   if (!FollowsWholeUpdates() || clocks_.has_lost()) return standby_->ReportIncomplete();
-  return confirmed_.is_whole ? standby_->ReportWhole(confirmed_.state.as_of_ms) : Ok();
+  if (!confirmed_.is_whole) return Ok();
+  return standby_->ReportWhole(confirmed_.state.as_of_ms, confirmed_.is_one_state);
 }
 
 // Only a checkpoint ends an outage of the target, because writes need not reach all partitions.

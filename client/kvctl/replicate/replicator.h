@@ -75,7 +75,8 @@ class Replicator {
     bool repairs = false;                   // The next or running sweep is a repair.
     std::optional<std::string> swept_to{};  // The last key that the running sweep has compared.
     bool sweeps_again = false;              // A restart has come since the running sweep began.
-    bool is_whole = false;  // The standby has exactly the state behind a whole update.
+    bool is_whole = false;     // The standby has exactly the state behind a whole update.
+    bool is_one_state = true;  // False if large collections may be ahead of that update.
   };
 
   Result<> Step();

@@ -35,7 +35,7 @@ Result<> RepeatStandbyReport(const client::Admin& admin, const Standby& standby,
 
 // A cluster below feature level 11 stores the time of every report, and nothing else.
 bool HasStoredReport(const StandbyState& stored, const StandbyState& report) {
-  if (stored.sequence == 0) return !stored.is_paused;
+  if (stored.sequence == 0) return report.sequence == 0 || !stored.is_paused;
   return stored.sequence == report.sequence && stored.complete_at == report.complete_at &&
          stored.is_mid_update == report.is_mid_update;
 }
@@ -81,7 +81,8 @@ Result<> StandbyReporter::ReportIncomplete() {
   }
 }
 
-Result<> StandbyReporter::ReportWhole(UnixMillis complete_at) {
+Result<> StandbyReporter::ReportWhole(UnixMillis complete_at, bool is_one_state) {
+  is_one_state_ = is_one_state;
   const bool was_whole = state_.complete_at != 0 && !state_.is_mid_update;
   state_ = {.complete_at = complete_at, .sequence = state_.sequence};
   if (was_whole) return Ok();
@@ -100,10 +101,16 @@ Result<> StandbyReporter::RepeatInBackground() {
     if (background_.wait_for(Duration::zero()) != std::future_status::ready) return Ok();
     KVD_RETURN_IF_ERROR(background_.get());
   }
-  ++state_.sequence;
-  background_ = std::async(std::launch::async, RepeatStandbyReport,
-                           client::Admin(monitor_.target().session.cluster()), standby_, state_);
+  background_ =
+      std::async(std::launch::async, RepeatStandbyReport,
+                 client::Admin(monitor_.target().session.cluster()), standby_, Numbered(state_));
   return Ok();
+}
+
+StandbyState StandbyReporter::Numbered(StandbyState report) {
+  const bool is_complete = report.complete_at != 0 && !report.is_mid_update;
+  report.sequence = is_complete && !is_one_state_ ? 0 : ++state_.sequence;
+  return report;
 }
 
 Result<StandbyState> StandbyReporter::Store(StandbyState report) {
@@ -111,7 +118,7 @@ Result<StandbyState> StandbyReporter::Store(StandbyState report) {
   const auto send = [&] {
     // A cluster below feature level 11 ignores the numbers, so the reports must arrive in order.
     if (background_.valid()) background_.wait();
-    report.sequence = ++state_.sequence;
+    report = Numbered(report);
     return SendStandbyReport(client::Admin(target.session.cluster()), standby_, report);
   };
   while (true) {

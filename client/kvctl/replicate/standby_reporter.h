@@ -33,8 +33,9 @@ class StandbyReporter {
   Result<> BeginUpdate();
   Result<> ReportIncomplete();
 
-  // The standby has a state that the source has had, with all changes up to `complete_at`.
-  Result<> ReportWhole(UnixMillis complete_at);
+  // The standby has all changes up to `complete_at`, and no part of a later update. Unless it is
+  // one state of the source, the report has no number, so `promote` promises no whole transactions.
+  Result<> ReportWhole(UnixMillis complete_at, bool is_one_state);
 
   // Sends the last report once more, and waits for its answer but not through an outage.
   Result<> Flush();
@@ -42,12 +43,16 @@ class StandbyReporter {
  private:
   Result<> RepeatInBackground();
 
+  // Returns `report` as it is to be sent next.
+  StandbyState Numbered(StandbyState report);
+
   // Repeats `report` under new numbers until the target has stored it, and returns its answer.
   Result<StandbyState> Store(StandbyState report);
 
   CopyMonitor& monitor_;
   const Standby standby_;
   StandbyState state_;  // What the target has or will be told, with the last number that was used.
+  bool is_one_state_ = true;  // As in the last call of ReportWhole().
   std::future<Result<>> background_;
 };
 

@@ -47,7 +47,7 @@ struct UpdateEntryEncoder {
 
   void operator()(const UpdateSummary& summary) const {
     Begin(UpdateEntryFormat::kUpdateSummary).U64(summary.copy_id).String(summary.saved_token);
-    out.String(summary.token).U64(summary.as_of_ms);
+    out.String(summary.token).U64(summary.as_of_ms).U8(summary.is_one_state ? 1 : 0);
   }
 
   [[nodiscard]] ByteWriter& Begin(UpdateEntryFormat format) const {
@@ -75,7 +75,7 @@ class UpdateEntryDecoder {
         entry = Page();
         break;
       case UpdateEntryFormat::kUpdateSummary:
-        entry = UpdateSummary{Number(), Text(), Text(), Number()};
+        entry = UpdateSummary{Number(), Text(), Text(), Number(), Flag()};
         break;
     }
     if (!in_.exhausted()) entry.reset();

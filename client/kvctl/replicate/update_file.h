@@ -36,6 +36,9 @@ struct UpdateSummary {
   std::string token{};        // The token behind the update.
   UnixMillis as_of_ms = 0;    // The source's time at `token`.
 
+  // False if the standby may have a large collection of a later state than `token`.
+  bool is_one_state = true;
+
   friend bool operator==(const UpdateSummary&, const UpdateSummary&) = default;
 };
 

@@ -13,9 +13,10 @@ UpdateReceiver::UpdateReceiver(CopyMonitor& monitor, CollectionCopier& collectio
     : monitor_(monitor), collections_(collections), file_(file), prefix_(std::move(prefix)) {}
 
 Result<UpdateReceiver::Outcome> UpdateReceiver::Take(client::WatchUpdate& piece,
-                                                     const UpdateSummary& summary) {
+                                                     UpdateSummary& summary) {
   if (!piece.continues) Reset();
   Result<Outcome> outcome = Add(piece, summary);
+  summary.is_one_state = !has_read_ahead_;
   if (has_file_error_) {
     monitor_.Warn("LOCAL_FILE",
                   fmt::format("an update cannot be kept beside the state file: {}. Copying goes "
@@ -59,14 +60,19 @@ void UpdateReceiver::AddEvent(client::WatchEvent& event) {
 }
 
 Result<UpdateReceiver::Outcome> UpdateReceiver::Finish(const std::string& snapshot,
-                                                       const UpdateSummary& summary) {
+                                                       UpdateSummary summary) {
   KVD_RETURN_IF_ERROR(StoreChanges());
-  const auto store = [this](CollectionPage page) {
+  // The source has been upgraded if it sends a snapshot.
+  if (!snapshot.empty()) has_read_ahead_ = false;
+  const auto store = [&](CollectionPage page) {
+    has_read_ahead_ |=
+        snapshot.empty() && page.page.root.version != changed_collections_.at(page.key);
     return NoteFileError(file_.Append(std::move(page)));
   };
   KVD_ASSIGN_OR_RETURN(const bool has_all,
                        collections_.Fetch(changed_collections_, snapshot, store));
   if (!has_all) return Outcome::kSnapshotLost;
+  summary.is_one_state = !has_read_ahead_;
   KVD_RETURN_IF_ERROR(NoteFileError(file_.Commit(summary)));
   return Outcome::kStored;
 }

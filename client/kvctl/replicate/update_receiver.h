@@ -33,13 +33,13 @@ class UpdateReceiver {
                  std::string prefix);
 
   // Takes the next piece of a watch with WatchOptions::in_pieces. `summary` is stored with the
-  // update if the piece ends it.
-  Result<Outcome> Take(client::WatchUpdate& piece, const UpdateSummary& summary);
+  // update if the piece ends it, and this call sets its `is_one_state`.
+  Result<Outcome> Take(client::WatchUpdate& piece, UpdateSummary& summary);
 
  private:
   Result<Outcome> Add(client::WatchUpdate& piece, const UpdateSummary& summary);
   void AddEvent(client::WatchEvent& event);
-  Result<Outcome> Finish(const std::string& snapshot, const UpdateSummary& summary);
+  Result<Outcome> Finish(const std::string& snapshot, UpdateSummary summary);
   Result<> StoreChanges();
   Result<> NoteFileError(const Status& written);
   void Reset();
@@ -54,6 +54,10 @@ class UpdateReceiver {
   std::map<std::string, Version> changed_collections_;
   bool has_changes_ = false;
   bool has_file_error_ = false;
+
+  // True since a collection was read at a later state than its update, which happens if the source
+  // keeps no snapshot. The next updates may still be of earlier states than that collection.
+  bool has_read_ahead_ = false;
 };
 
 }  // namespace kvd::kvctl

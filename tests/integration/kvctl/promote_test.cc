@@ -57,6 +57,23 @@ class PromoteTest : public ::testing::Test {
     });
   }
 
+  // The writer gives the collection its next number, and then the accounts. In every state of the
+  // source, the collection is therefore at most one ahead.
+  [[nodiscard]] std::jthread KeepGrowingACollection() const {
+    return std::jthread([client = source_.ClientOf(1)](const std::stop_token& stop) {
+      Version version = 0;
+      for (PartNumber number = 1; !stop.stop_requested(); ++number) {
+        client::PartsWriter parts(client, "a/queue");
+        parts.Add({number, "part"});
+        const std::string root = std::to_string(number);
+        const auto written =
+            version == 0 ? parts.Replace(root) : parts.Update(root, {.if_version = version});
+        ASSERT_TRUE(written.ok() && client.Transact(AccountsAt(root)).ok());
+        version = written->version;
+      }
+    });
+  }
+
   // An account that is missing counts as the value "absent".
   [[nodiscard]] std::set<std::string> ValuesInTarget() const {
     std::set<std::string> values;
@@ -83,7 +100,11 @@ class PromoteTest : public ::testing::Test {
     return Eventually([&] { return copy_->err().find(text) != std::string::npos; });
   }
 
-  void SetUp() override {
+  void SetUp() override { StartSourceAndCopy({}); }
+
+  void StartSourceAndCopy(const std::vector<std::string>& environment) {
+    source_.Start(1, environment);
+    source_.AwaitReady();
     ASSERT_TRUE(source_.ClientOf(1).Transact(AccountsAt("0")).ok());
     StartCopy();
     ASSERT_TRUE(CopySays("following")) << copy_->err();
@@ -98,6 +119,12 @@ class PromoteTest : public ::testing::Test {
     ASSERT_EQ(promoted.code, 0) << promoted;
     EXPECT_EQ(nlohmann::json::parse(promoted.out).at("whole_transactions"), true);
     EXPECT_THAT(ValuesInTarget(), SizeIs(1));
+  }
+
+  void ExpectPromotionWithoutPromise(std::vector<std::string> words) const {
+    const Finished promoted = target_.Kvctl(std::move(words));
+    ASSERT_EQ(promoted.code, 0) << promoted;
+    EXPECT_EQ(nlohmann::json::parse(promoted.out).at("whole_transactions"), false);
   }
 
   // Leaves the standby in the middle of the update that sets the accounts to "1".
@@ -115,7 +142,7 @@ class PromoteTest : public ::testing::Test {
     target_.AwaitReady();
   }
 
-  Cluster source_{{.nodes = 1, .partitions = 16}};
+  Cluster source_{{.nodes = 1, .partitions = 16, .start = false}};
   Cluster target_{
       {.nodes = 1,
        .partitions = 16,
@@ -167,6 +194,24 @@ TEST_F(PromoteTest, AnInterruptedUpdateIsRefusedUntilTheCopyHasFinishedItWithout
   EXPECT_THAT(ValuesInTarget(), ElementsAre("1"));
 }
 
+// A promotion that is delayed beyond its pause takes effect like the one that this test sends.
+TEST_F(PromoteTest, APromotionThatHasCutAnUpdateShortIsNoSuccess) {
+  ASSERT_NO_FATAL_FAILURE(InterruptAnUpdate());
+  Standby standby = at_target_.GetStatus()->standbys.at(0);
+  standby.is_promoted = true;
+  ASSERT_TRUE(client::Admin(at_target_).SetStandby(standby).ok());
+
+  Finished repeated;
+  ASSERT_TRUE(Eventually([&] {
+    repeated = target_.Kvctl({"promote", "-o", "json", "--timeout", "50s"});
+    return repeated.code == 10 || repeated.code == 0;
+  })) << repeated;
+  EXPECT_EQ(repeated.code, 10) << repeated;
+  EXPECT_THAT(repeated.out + repeated.err, HasSubstr("COPY_INCOMPLETE"));
+  ExpectPromotionWithoutPromise(
+      {"promote", "-o", "json", "--timeout", "50s", "--allow-incomplete"});
+}
+
 TEST_F(PromoteTest, AnInterruptedUpdateWhoseFileIsDamagedIsFetchedAgain) {
   ASSERT_NO_FATAL_FAILURE(InterruptAnUpdate());
   std::filesystem::resize_file(state_ + ".update", kRefusedBytes / 2);
@@ -201,21 +246,8 @@ TEST_F(PromoteTest, AnUpdateOfManyPiecesArrivesWhole) {
   EXPECT_EQ(source_.Kvctl({"compare", "--to", target_.endpoints(), "a/"}).code, 0);
 }
 
-// The writer gives the collection its next number, and then a plain key. In every state of the
-// source, the collection is therefore at most one ahead.
 TEST_F(PromoteTest, ALargeCollectionIsOfTheSameStateAsTheOtherKeys) {
-  const std::jthread writer([client = source_.ClientOf(1)](const std::stop_token& stop) {
-    Version version = 0;
-    for (PartNumber number = 1; !stop.stop_requested(); ++number) {
-      client::PartsWriter parts(client, "a/queue");
-      parts.Add({number, "part"});
-      const std::string root = std::to_string(number);
-      const auto written =
-          version == 0 ? parts.Replace(root) : parts.Update(root, {.if_version = version});
-      ASSERT_TRUE(written.ok() && client.Transact(AccountsAt(root)).ok());
-      version = written->version;
-    }
-  });
+  const std::jthread writer = KeepGrowingACollection();
   AwaitCopiedTransaction();
   const std::set<std::string> first = ValuesInTarget();
   ASSERT_TRUE(Eventually([&] { return ValuesInTarget() != first; }));
@@ -245,6 +277,66 @@ TEST_F(PromoteTest, TheDifferenceOfACollectionIsFinishedWithoutTheSource) {
   ASSERT_TRUE(CopySays("the interrupted update is finished")) << copy_->err();
   ExpectWholePromotion();
   EXPECT_EQ(root_in_target().parts, 2U);
+}
+
+// The source restarts while the copy reads the parts, and that ends the snapshot of the update.
+TEST_F(PromoteTest, AnUpdateWhoseSnapshotIsLostIsFetchedAgain) {
+  constexpr PartNumber kParts = 240;
+  client::PartsWriter parts(source_.ClientOf(1), "a/queue");
+  for (PartNumber number = 1; number <= kParts; ++number) {
+    parts.Add({number, std::string(100'000, 'p')});
+  }
+  copy_->Signal(SIGSTOP);
+  ASSERT_TRUE(parts.Replace("root").ok());
+  copy_->Signal(SIGCONT);
+  const auto is_copied = [&] {
+    const auto found = at_target_.Exists("a/queue");
+    return found.ok() && found->version.has_value();
+  };
+  // On a busy machine the test may miss the draft. It then shows less, but does not fail.
+  const auto deadline = std::chrono::steady_clock::now() + kTimeout;
+  while (!std::filesystem::exists(state_ + ".update.kvctl-tmp") && !is_copied()) {
+    ASSERT_TRUE(std::chrono::steady_clock::now() < deadline) << copy_->err();
+  }
+  copy_->Signal(SIGSTOP);
+  source_.Kill(1);
+  source_.Start(1);
+  source_.AwaitReady();
+  copy_->Signal(SIGCONT);
+
+  ASSERT_TRUE(source_.ClientOf(1).Transact(AccountsAt("1")).ok());
+  ASSERT_TRUE(Eventually([&] {
+    return ValuesInTarget() == std::set<std::string>{"1"} && StateInTarget().complete_at != 0;
+  })) << copy_->err();
+  ExpectWholePromotion();
+  EXPECT_EQ(source_.Kvctl({"compare", "--to", target_.endpoints(), "a/", "--timeout", "50s"}).code,
+            0);
+}
+
+// Such a source keeps no snapshot from which the copy could read the collections of an update.
+class PromoteFromLevel10Test : public PromoteTest {
+ protected:
+  void SetUp() override { StartSourceAndCopy({"KVD_MAX_FEATURE_LEVEL=10"}); }
+};
+
+TEST_F(PromoteFromLevel10Test, PlainKeysHaveOnlyWholeTransactions) {
+  const std::jthread writer = KeepTransacting();
+  AwaitCopiedTransaction();
+  ExpectWholePromotion();
+}
+
+TEST_F(PromoteFromLevel10Test, ACollectionOfALaterStateEndsThePromiseOfWholeTransactions) {
+  const std::jthread writer = KeepGrowingACollection();
+  const auto has_read_ahead = [&] { return StateInTarget().sequence == 0; };
+  ASSERT_TRUE(Eventually([&] {
+    // While the copy is frozen, the collection moves on from the update that waits for the copy.
+    copy_->Signal(SIGSTOP);
+    (void)Eventually(std::chrono::seconds(2), has_read_ahead);
+    copy_->Signal(SIGCONT);
+    return Eventually(std::chrono::seconds(2), has_read_ahead);
+  })) << copy_->err();
+  ExpectPromotionWithoutPromise({"promote", "-o", "json", "--timeout", "50s"});
+  EXPECT_THAT(ValuesInTarget(), SizeIs(1));
 }
 
 }  // namespace

@@ -26,7 +26,8 @@ class UpdateFileTest : public ::testing::Test {
   const kvd::testing::TempFolder folder_;
   const std::string state_name_ = folder_.path() / "copy.json";
   UpdateFile file_{state_name_};
-  const UpdateSummary summary_{.copy_id = 7, .saved_token = "old", .token = "new", .as_of_ms = 5};
+  const UpdateSummary summary_{
+      .copy_id = 7, .saved_token = "old", .token = "new", .as_of_ms = 5, .is_one_state = false};
   const CopyState before_{.token = "old", .needs_sweep = false, .copy_id = 7};
 };
 
