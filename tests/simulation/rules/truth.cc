@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "common/bytes.h"
+#include "server/partition/sessions.h"
 
 namespace kvd::simulation {
 namespace {
@@ -119,18 +120,25 @@ void Truth::Execute(PartitionId id, Partition& partition, const Entry& entry) {
   }
   if (!request) return Judge(id, partition, entry);
   const std::pair name(request->client, request->sequence);
-  const auto before = partition.decided.find(name);
-  if (before == partition.decided.end()) {
+  const auto found = partition.decided.find(name);
+  const Entry* first =
+      found != partition.decided.end() ? &partition.entries[found->second - 1] : nullptr;
+  // A partition cannot notice that a client which it has forgotten uses an id for another
+  // operation.
+  const bool is_reused_unnoticed = first != nullptr && !entry.outcome.duplicate &&
+                                   !first->command->purpose.Agrees(entry.command->purpose) &&
+                                   first->time + partition::Sessions::kForgetAfterMs <= entry.time;
+  if (first == nullptr || is_reused_unnoticed) {
     if (entry.outcome.duplicate) {
       Fail(id, fmt::format("entry {} is called a duplicate and is none", entry.entry.index));
     }
-    partition.decided.emplace(name, entry.outcome.what);
+    partition.decided[name] = entry.entry.index;
     return Judge(id, partition, entry);
   }
   if (!entry.outcome.duplicate) {
     Fail(id, fmt::format("entry {} applies request {} of client {:x} a second time",
                          entry.entry.index, request->sequence, request->client));
-  } else if (entry.outcome.what != before->second) {
+  } else if (entry.outcome.what != first->outcome.what) {
     Fail(id, fmt::format("entry {} answers request {} of client {:x} otherwise than before",
                          entry.entry.index, request->sequence, request->client));
   }

@@ -115,7 +115,8 @@ class Truth {
     std::map<std::string, Index> last_doubtful;
     bool has_reigns = false;
     UnixMillis time = 0;
-    std::map<std::pair<uint64_t, uint64_t>, What> decided;  // By client and sequence.
+    // The index of the entry that has decided a request, by its client and sequence.
+    std::map<std::pair<uint64_t, uint64_t>, Index> decided;
     std::map<Index, uint64_t> digests;
   };
 
