@@ -121,7 +121,7 @@ Result<bool> CollectionCopier::Fetch(const std::map<std::string, Version>& chang
     for (const WholeKeyReader::Request& request : requests) {
       const Result<> read = FetchOne(reader, request, monitor_.target().session.cluster(), sink);
       if (is_snapshot_lost) return false;
-      KVD_RETURN_IF_ERROR(read);
+      if (!read.ok()) return read.status();
     }
   }
   // A snapshot does not outlive its nodes, so it is of the same history as its update.
