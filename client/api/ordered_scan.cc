@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
 #include <utility>
 
 #include "client/codec/op.h"
@@ -11,6 +12,9 @@ namespace kvd::client {
 namespace {
 
 constexpr uint64_t kReadAheadBytes = uint64_t{4} << 20U;
+
+// After a first page with more keys, reading ahead twice would cost more than a lasting snapshot.
+constexpr size_t kManyKeys = 1000;
 
 }  // namespace
 
@@ -47,40 +51,45 @@ std::optional<Error> OrderedScan::Begin(Unit unit) {
   options.limit = PageLimit(options.limit, total_);
   auto first = reader_.Page(options);
   if (!first.ok()) return first.error();
-  if (NeedsSnapshot(options, *first, IsLastPage(*first, total_))) return BeginInSnapshot(options);
+  if (NeedsSnapshot(options, *first, IsLastPage(*first, total_))) {
+    return BeginInSnapshot(options, first->entries.size() > kManyKeys);
+  }
   options.atomic = false;
-  ContinueAfter(*std::move(first), options);
+  read_ahead_.push_back(*std::move(first));
+  ContinueAfterReadAhead(options);
   return std::nullopt;
 }
 
-std::optional<Error> OrderedScan::BeginInSnapshot(ScanOptions options) {
+std::optional<Error> OrderedScan::BeginInSnapshot(ScanOptions options, bool has_many_keys) {
   reader_.PreferLongPages();
-  {
-    auto ahead = reader_.ReadInSnapshot<RangeReader::Pages>(options, [&](const ScanOptions& in) {
-      return reader_.ReadPages(in, total_, kReadAheadBytes);
-    });
+  uint64_t bytes = kReadAheadBytes;
+  const auto read = [&](const ScanOptions& in) { return reader_.ReadPages(in, total_, bytes); };
+  if (!has_many_keys) {
+    auto ahead = reader_.ReadInSnapshot<RangeReader::Pages>(options, read);
     if (!ahead.ok()) return ahead.error();
     if (ahead->is_complete) {
       std::ranges::move(ahead->pages, std::back_inserter(read_ahead_));
       return std::nullopt;
     }
+    bytes = 1;  // The scan is known to be long, so it delivers from its first page on.
   }
-  auto first = reader_.ReadInSnapshot<ScanPage>(
-      options, [&](const ScanOptions& in) { return reader_.Page(in); }, &snapshot_);
-  if (!first.ok()) return first.error();
+  auto ahead = reader_.ReadInSnapshot<RangeReader::Pages>(options, read, &snapshot_);
+  if (!ahead.ok()) return ahead.error();
+  std::ranges::move(ahead->pages, std::back_inserter(read_ahead_));
   options.snapshot = snapshot_->token();
-  ContinueAfter(*std::move(first), std::move(options));
+  ContinueAfterReadAhead(std::move(options));
   return std::nullopt;
 }
 
-void OrderedScan::ContinueAfter(ScanPage first, ScanOptions options) {
-  if (IsLastPage(first, total_)) {
+void OrderedScan::ContinueAfterReadAhead(ScanOptions options) {
+  uint64_t left = total_;
+  for (const ScanPage& page : read_ahead_) left -= std::min<uint64_t>(left, page.entries.size());
+  const std::string& next = read_ahead_.back().next;
+  if (left == 0 || next.empty()) {
     snapshot_.reset();
   } else {
-    fetcher_.emplace(reader_, std::move(options))
-        .Add({options_.partition, first.next, total_ - first.entries.size()});
+    fetcher_.emplace(reader_, std::move(options)).Add({options_.partition, next, left});
   }
-  read_ahead_.push_back(std::move(first));
 }
 
 }  // namespace kvd::client

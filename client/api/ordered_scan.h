@@ -2,7 +2,8 @@
 //
 // If the first page is not all of the scan, the scan reads up to 4 MiB ahead in a brief snapshot.
 // Most scans thus release their snapshot before they deliver anything, however slow their reader
-// is. A longer one starts again in a lasting snapshot, and keeps that until its last page.
+// is. A longer one starts again in a lasting snapshot, and keeps that until its last page. If the
+// first page has many keys, the scan takes the lasting snapshot at once.
 //
 // Threading: confined to one thread at a time.
 #pragma once
@@ -32,10 +33,11 @@ class OrderedScan {
 
  private:
   [[nodiscard]] std::optional<Error> Begin(Unit unit);
-  [[nodiscard]] std::optional<Error> BeginInSnapshot(ScanOptions options);
+  [[nodiscard]] std::optional<Error> BeginInSnapshot(ScanOptions options, bool has_many_keys);
 
-  // Makes `first` the next page to deliver, and prepares to fetch the pages that follow it.
-  void ContinueAfter(ScanPage first, ScanOptions options);
+  // Prepares to fetch the pages that follow those of `read_ahead_`. REQUIRES: it has the first
+  // page.
+  void ContinueAfterReadAhead(ScanOptions options);
 
   RangeReader reader_;
   const ScanOptions options_;

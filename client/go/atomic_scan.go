@@ -19,6 +19,10 @@ const (
 	readAheadOfLoop = 4 << 20
 	readAheadOfAll  = math.MaxInt
 
+	// After a first page with more keys, reading ahead twice would cost more than a replicated
+	// snapshot.
+	manyKeys = 1000
+
 	// After a page that has taken this long, the longest one might not arrive within the timeout.
 	slowPage      = 500 * time.Millisecond
 	slowPageBytes = 1 << 20
@@ -73,17 +77,18 @@ func (s *atomicScan) run(ctx context.Context, mode ReadOption,
 		}
 	default:
 		deliver := func(page *pb.ScanResponse) bool { return yield(page, nil) }
-		if err := s.readFromSnapshots(ctx, deliver); err != nil {
+		isReplicated := len(first.GetEntries()) > manyKeys && s.readAhead != readAheadOfAll
+		if err := s.readFromSnapshots(ctx, isReplicated, deliver); err != nil {
 			yield(nil, err)
 		}
 	}
 }
 
 // readFromSnapshots starts again in a new snapshot for as long as nothing is delivered.
-func (s *atomicScan) readFromSnapshots(ctx context.Context,
+func (s *atomicScan) readFromSnapshots(ctx context.Context, isReplicated bool,
 	deliver func(*pb.ScanResponse) bool) error {
 	restarts := restartBudget{client: s.client}
-	for isReplicated := false; ; isReplicated = true {
+	for ; ; isReplicated = true {
 		switch err := s.readFromSnapshot(ctx, isReplicated, deliver); {
 		case err == errExceedsReadAhead:
 			s.readAhead = 1 // The scan is known to be long, so it delivers from its first key on.

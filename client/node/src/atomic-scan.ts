@@ -9,6 +9,9 @@ import type { Pager } from "./pager";
 /** How many bytes a scan reads from its snapshot before it delivers the first key. */
 export const READ_AHEAD = 4 << 20;
 
+/** After a longer first page, reading ahead twice would cost more than a replicated snapshot. */
+const MANY_KEYS = 1000;
+
 /** About what an entry takes beside its key and its value. */
 const ENTRY_BYTES = 32;
 
@@ -19,12 +22,14 @@ interface Beginning {
   pages: ScanResponse[];
 }
 
-/** Reads the scan of `discarded` again, from a snapshot. */
+/** Reads the scan of `discarded` again, from a snapshot. Its first page had `firstKeys` keys. */
 export async function* pagesOfSnapshot(
   discarded: Pager,
+  firstKeys: number,
   readAhead: number,
 ): AsyncGenerator<ScanResponse, void> {
-  const beginning = await begin(discarded, readAhead);
+  const replicated = firstKeys > MANY_KEYS && readAhead !== Infinity;
+  const beginning = await begin(discarded, readAhead, replicated);
   const { snapshot, pager, pages } = beginning;
   const fetch = async () => {
     const page = await pager.next();
@@ -45,11 +50,11 @@ export async function* pagesOfSnapshot(
 }
 
 /** Reads ahead, and starts again in a replicated snapshot if the first one is lost or too weak. */
-async function begin(pager: Pager, readAhead: number): Promise<Beginning> {
+async function begin(pager: Pager, readAhead: number, replicated: boolean): Promise<Beginning> {
   const { engine, call, request } = pager.scan;
   const ranges = [{ prefix: request.prefix, start: request.start, end: request.end }];
   const restarts = new RestartBudget(engine, call);
-  for (let replicated = false; ; replicated = true) {
+  for (; ; replicated = true) {
     const snapshot = await OwnedSnapshot.take(engine, { ranges, replicated }, call);
     pager = pager.restartedIn(snapshot.token);
     try {

@@ -86,7 +86,7 @@ async function* pages(
     const first = await pager.next({ atomic: true, limit: MAX_PAGE_KEYS });
     // A cluster below feature level 11 has no atomic pages, and the default goes on without them.
     if (first.atomic ? !pager.isDone : atomic) {
-      return yield* pagesOfSnapshot(pager, cursor ? Infinity : READ_AHEAD);
+      return yield* pagesOfSnapshot(pager, first.entries.length, cursor ? Infinity : READ_AHEAD);
     }
     if (pager.isDone || !unordered) {
       yield first;

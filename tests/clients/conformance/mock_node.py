@@ -356,7 +356,8 @@ class ScanningNode(Node):
     A folder whose name ends with the number N has N keys, and each page has one of them. A value
     has 1 MiB, and S more bytes in the folder's snapshot number S. An atomic read comes in pieces of
     one key. In a folder "flaky", the first snapshot or read is lost at its second key. In a folder
-    "doomed", every snapshot is lost at the last key.
+    "doomed", every snapshot is lost at the last key. In a folder "dense", the atomic page has 1001
+    empty entries instead.
 
     A client repeats a request if this process is slow for a moment. A request for the kind of state
     that its folder has already therefore gets that state, unless it is lost or released.
@@ -414,7 +415,9 @@ class ScanningNode(Node):
             self._ended.add((folder, state))
             return None
         entry = {1: f"{folder}{position:02}", 2: bytes((1 << 20) + state), 3: 1}
-        return {1: entry, 2: 1, 3: "" if is_last else str(position + 1), 6: state > 0, 7: is_atomic}
+        entries = [entry | {2: b""}] * 1001 if is_atomic and "dense" in folder else [entry]
+        return {1: entries, 2: len(entries), 3: "" if is_last else str(position + 1), 6: state > 0,
+                7: is_atomic}
 
     def _piece(self, keys: list[str], token: bytes | None) -> Message | None:
         folder, name = keys[0][:-1], keys[0][-1]

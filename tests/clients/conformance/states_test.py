@@ -204,6 +204,9 @@ def a_scan_takes_the_cheapest_way_to_one_state(stage: Stage) -> None:
         expect_requests(me, "limited-3", "atomic")
         expect_state(me.ok("scan", prefix="9/", summary=True), keys=9, state=2)
         expect_requests(me, "9", *LONG_SCAN)
+        for keys in 2, 9:
+            expect_state(me.ok("scan", prefix=f"dense-{keys}/", summary=True), keys=keys, state=1)
+            expect_requests(me, f"dense-{keys}", "atomic", "take replicated 1", "page 1")
         expect_equal(list(map(len, values_of(me.ok("scan_page", prefix="page-3/", limit=2)))),
                      [MIB + 1] * 2)
         expect_requests(me, "page-3", "atomic", "take 1", "page 1")

@@ -150,6 +150,15 @@ TEST_F(OneStateTest, ALongScanKeepsAReplicatedSnapshotUntilItEndsOrIsAbandoned) 
   }
 }
 
+TEST_F(OneStateTest, AScanOfManyKeysTakesOnlyAReplicatedSnapshot) {
+  Fill(1500);
+  node_.ShortenPages(1001);
+  ScanIterator scan(client_, {});
+  EXPECT_TRUE(scan.Next().ok());
+  EXPECT_THAT(node_.TakeSnapshotSteps(), ElementsAre("replicated", "release"));
+  EXPECT_EQ(Iterate(), 1500U);
+}
+
 TEST_F(OneStateTest, ACallThatHasDeliveredNothingStartsAgainInAReplicatedSnapshot) {
   Fill(5);
   node_.ShortenPages(2);

@@ -14,6 +14,8 @@ from .runtime import now
 from .scan import MAX_PAGE_BYTES, MAX_PAGE_KEYS, Scan
 
 _READ_AHEAD_BYTES = 4 << 20
+# After a first page with more keys, reading ahead twice would cost more than a replicated snapshot.
+_MANY_KEYS = 1000
 _SLOW_PAGE = 0.5  # Seconds. After a slower page, the longest one might not arrive in time.
 
 
@@ -66,7 +68,7 @@ class AtomicScan(Scan):
             self._undelivered.append(page)
             return
         restarts = RestartBudget(self._caller, self._timeout)
-        replicated = False
+        replicated = len(page.entries) > _MANY_KEYS and self._read_ahead_bytes != math.inf
         while True:
             try:
                 if await self._begin_in_snapshot(replicated):
