@@ -415,7 +415,9 @@ class ScanningNode(Node):
             self._ended.add((folder, state))
             return None
         entry = {1: f"{folder}{position:02}", 2: bytes((1 << 20) + state), 3: 1}
-        entries = [entry | {2: b""}] * 1001 if is_atomic and "dense" in folder else [entry]
+        entries = [entry]
+        if is_atomic and "dense" in folder:
+            entries = [{1: f"{folder}{number:04}", 3: 1} for number in range(1001)]
         return {1: entries, 2: len(entries), 3: "" if is_last else str(position + 1), 6: state > 0,
                 7: is_atomic}
 
