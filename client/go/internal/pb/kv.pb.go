@@ -18,6 +18,11 @@
 // return the value of such a key fails with BAD_REQUEST, field "accepts_parts", unless it sets that
 // field. No client thus takes a root for the whole. To copy the key, use ReadParts and KeyWrite.Edit.
 //
+// Event logs. A log is a sequence of values with the positions 1, 2, 3 and so on. It is stored in
+// ordinary keys: the key with the log's name is a counter with the last position, and event 42 is
+// the key NAME/00000000000000000042. The name must contain a {tag}, so that all these keys are in one
+// partition, and must be 21 bytes shorter than limits.max_key_bytes. See KeyWrite.Append.
+//
 // Deadlines. A call without a deadline gets the server's timeouts.request (2 s). Longer deadlines
 // are capped at timeouts.request_max (30 s).
 
@@ -209,7 +214,7 @@ func (x ScanRequest_Want) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ScanRequest_Want.Descriptor instead.
 func (ScanRequest_Want) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type WatchRequest_From int32
@@ -261,7 +266,7 @@ func (x WatchRequest_From) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchRequest_From.Descriptor instead.
 func (WatchRequest_From) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{33, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{37, 0}
 }
 
 type WatchResponse_Event_Kind int32
@@ -321,7 +326,7 @@ func (x WatchResponse_Event_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchResponse_Event_Kind.Descriptor instead.
 func (WatchResponse_Event_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34, 0, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{38, 0, 0}
 }
 
 // Makes a retry safe. `client` and `sequence` identify one operation, which is applied at most once
@@ -1114,6 +1119,7 @@ type KeyWrite struct {
 	//	*KeyWrite_Check_
 	//	*KeyWrite_Edit_
 	//	*KeyWrite_Draft_
+	//	*KeyWrite_Append_
 	Action isKeyWrite_Action `protobuf_oneof:"action"`
 	// All conditions that are set must hold. An expired key is absent.
 	IfVersion *uint64 `protobuf:"varint,6,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
@@ -1234,6 +1240,15 @@ func (x *KeyWrite) GetDraft() *KeyWrite_Draft {
 	return nil
 }
 
+func (x *KeyWrite) GetAppend() *KeyWrite_Append {
+	if x != nil {
+		if x, ok := x.Action.(*KeyWrite_Append_); ok {
+			return x.Append
+		}
+	}
+	return nil
+}
+
 func (x *KeyWrite) GetIfVersion() uint64 {
 	if x != nil && x.IfVersion != nil {
 		return *x.IfVersion
@@ -1330,6 +1345,10 @@ type KeyWrite_Draft_ struct {
 	Draft *KeyWrite_Draft `protobuf:"bytes,14,opt,name=draft,proto3,oneof"`
 }
 
+type KeyWrite_Append_ struct {
+	Append *KeyWrite_Append `protobuf:"bytes,15,opt,name=append,proto3,oneof"`
+}
+
 func (*KeyWrite_Put_) isKeyWrite_Action() {}
 
 func (*KeyWrite_Delete_) isKeyWrite_Action() {}
@@ -1343,6 +1362,8 @@ func (*KeyWrite_Check_) isKeyWrite_Action() {}
 func (*KeyWrite_Edit_) isKeyWrite_Action() {}
 
 func (*KeyWrite_Draft_) isKeyWrite_Action() {}
+
+func (*KeyWrite_Append_) isKeyWrite_Action() {}
 
 type isKeyWrite_Expiry interface {
 	isKeyWrite_Expiry()
@@ -1447,7 +1468,9 @@ type WriteResponse struct {
 	// As in PutResponse.
 	ActualVersion *uint64 `protobuf:"varint,3,opt,name=actual_version,json=actualVersion,proto3,oneof" json:"actual_version,omitempty"`
 	// The new value, if an Increment was written.
-	Sum           *int64  `protobuf:"zigzag64,4,opt,name=sum,proto3,oneof" json:"sum,omitempty"`
+	Sum *int64 `protobuf:"zigzag64,4,opt,name=sum,proto3,oneof" json:"sum,omitempty"`
+	// The position of the last event, if an Append was written.
+	Position      uint64  `protobuf:"varint,5,opt,name=position,proto3" json:"position,omitempty"`
 	Served        *Served `protobuf:"bytes,15,opt,name=served,proto3" json:"served,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1507,6 +1530,13 @@ func (x *WriteResponse) GetActualVersion() uint64 {
 func (x *WriteResponse) GetSum() int64 {
 	if x != nil && x.Sum != nil {
 		return *x.Sum
+	}
+	return 0
+}
+
+func (x *WriteResponse) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
 	}
 	return 0
 }
@@ -1654,7 +1684,9 @@ type isRangeCheck_Is interface {
 }
 
 type RangeCheck_Unchanged struct {
-	// ScanResponse.stamp: the range of that page has the same keys, with the same versions.
+	// ScanResponse.stamp: the range of that page has the same keys, with the same versions. From
+	// feature level 11 on, keys that expire and have at most 4 KiB are compared by their values
+	// instead, so that the renewal of a key does not fail the check.
 	Unchanged []byte `protobuf:"bytes,1,opt,name=unchanged,proto3,oneof"`
 }
 
@@ -1866,6 +1898,8 @@ type BatchResponse struct {
 	// The version found for the first key whose condition did not hold (0: absent), and that key.
 	ActualVersion *uint64 `protobuf:"varint,3,opt,name=actual_version,json=actualVersion,proto3,oneof" json:"actual_version,omitempty"`
 	FailedKey     []byte  `protobuf:"bytes,4,opt,name=failed_key,json=failedKey,proto3" json:"failed_key,omitempty"`
+	// For each Append that was written, the position of its last event.
+	Positions []uint64 `protobuf:"varint,5,rep,packed,name=positions,proto3" json:"positions,omitempty"`
 	// The partition of all keys.
 	Served        *Served `protobuf:"bytes,15,opt,name=served,proto3" json:"served,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1926,6 +1960,13 @@ func (x *BatchResponse) GetActualVersion() uint64 {
 func (x *BatchResponse) GetFailedKey() []byte {
 	if x != nil {
 		return x.FailedKey
+	}
+	return nil
+}
+
+func (x *BatchResponse) GetPositions() []uint64 {
+	if x != nil {
+		return x.Positions
 	}
 	return nil
 }
@@ -2011,6 +2052,8 @@ type TransactResponse struct {
 	FailedKey     []byte  `protobuf:"bytes,4,opt,name=failed_key,json=failedKey,proto3" json:"failed_key,omitempty"`
 	// It was a RangeCheck that did not hold. `failed_key` is the start of its range.
 	RangeFailed bool `protobuf:"varint,5,opt,name=range_failed,json=rangeFailed,proto3" json:"range_failed,omitempty"`
+	// As in BatchResponse.
+	Positions []uint64 `protobuf:"varint,6,rep,packed,name=positions,proto3" json:"positions,omitempty"`
 	// The partition of the first key, which decided. Unset if all items are range checks.
 	Served        *Served `protobuf:"bytes,15,opt,name=served,proto3" json:"served,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2075,6 +2118,13 @@ func (x *TransactResponse) GetRangeFailed() bool {
 	return false
 }
 
+func (x *TransactResponse) GetPositions() []uint64 {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
 func (x *TransactResponse) GetServed() *Served {
 	if x != nil {
 		return x.Served
@@ -2084,7 +2134,8 @@ func (x *TransactResponse) GetServed() *Served {
 
 type ReadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 16,384 distinct keys. At most 1000 with `reserve`, or below feature level 11.
+	// 1 to 16,384 distinct keys. At most 1000 with `reserve`, or below feature level 11. There may be
+	// none if the read has `ranges`.
 	Keys [][]byte `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Return only the versions.
 	OmitValues bool `protobuf:"varint,2,opt,name=omit_values,json=omitValues,proto3" json:"omit_values,omitempty"`
@@ -2102,9 +2153,17 @@ type ReadRequest struct {
 	AcceptsPieces bool `protobuf:"varint,6,opt,name=accepts_pieces,json=acceptsPieces,proto3" json:"accepts_pieces,omitempty"`
 	// ReadResponse.snapshot of the first piece. `keys` are then those that have no value yet, and the
 	// response is the next piece. NOT_FOUND means that the snapshot is lost: start the read again.
-	Snapshot      []byte `protobuf:"bytes,7,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Snapshot []byte `protobuf:"bytes,7,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	// Up to 16 ranges, which are not read. With `reserve`, the read also waits for a turn among the
+	// callers that reserve a range with the same start. The turn ends when a Transact with the
+	// reservation has checked the range successfully. Without `reserve`, the read ends those turns.
+	Ranges []*KeyRange `protobuf:"bytes,8,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	// The reservation of `ranges` also keeps all later writers of their keys waiting. That costs a
+	// request in each partition. Repeat this in the read that ends the reservation. Ignored below
+	// feature level 11.
+	ExcludesWriters bool `protobuf:"varint,9,opt,name=excludes_writers,json=excludesWriters,proto3" json:"excludes_writers,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ReadRequest) Reset() {
@@ -2186,6 +2245,20 @@ func (x *ReadRequest) GetSnapshot() []byte {
 	return nil
 }
 
+func (x *ReadRequest) GetRanges() []*KeyRange {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetExcludesWriters() bool {
+	if x != nil {
+		return x.ExcludesWriters
+	}
+	return false
+}
+
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each key, in the order of the request. A piece has values only for the first keys, and
@@ -2259,6 +2332,258 @@ func (x *ReadResponse) GetSnapshot() []byte {
 	return nil
 }
 
+type ReadEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the event log.
+	Log []byte `protobuf:"bytes,1,opt,name=log,proto3" json:"log,omitempty"`
+	// The position of the last event that the reader has. 0: it needs the first event ever.
+	// Unset: the page begins with the oldest event that exists.
+	After *uint64 `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	// As in ScanRequest.
+	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	MaxBytes      uint32 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadEventsRequest) Reset() {
+	*x = ReadEventsRequest{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadEventsRequest) ProtoMessage() {}
+
+func (x *ReadEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadEventsRequest.ProtoReflect.Descriptor instead.
+func (*ReadEventsRequest) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *ReadEventsRequest) GetLog() []byte {
+	if x != nil {
+		return x.Log
+	}
+	return nil
+}
+
+func (x *ReadEventsRequest) GetAfter() uint64 {
+	if x != nil && x.After != nil {
+		return *x.After
+	}
+	return 0
+}
+
+func (x *ReadEventsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ReadEventsRequest) GetMaxBytes() uint32 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+type ReadEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The values of consecutive events. Empty only if the log has no further event.
+	Values [][]byte `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`
+	// The position of the first value. In an empty page it is `last` plus 1.
+	First uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	// The log's counter at one moment during the call. No event of the page is beyond it.
+	Last          uint64 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadEventsResponse) Reset() {
+	*x = ReadEventsResponse{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadEventsResponse) ProtoMessage() {}
+
+func (x *ReadEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadEventsResponse.ProtoReflect.Descriptor instead.
+func (*ReadEventsResponse) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *ReadEventsResponse) GetValues() [][]byte {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *ReadEventsResponse) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ReadEventsResponse) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+type TrimEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the event log.
+	Log []byte `protobuf:"bytes,1,opt,name=log,proto3" json:"log,omitempty"`
+	// The last position to delete. BAD_REQUEST if the log has not reached it yet.
+	Through uint64 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
+	// `next` of the previous response, which saves searching the deleted events again.
+	From          uint64 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrimEventsRequest) Reset() {
+	*x = TrimEventsRequest{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrimEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrimEventsRequest) ProtoMessage() {}
+
+func (x *TrimEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrimEventsRequest.ProtoReflect.Descriptor instead.
+func (*TrimEventsRequest) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *TrimEventsRequest) GetLog() []byte {
+	if x != nil {
+		return x.Log
+	}
+	return nil
+}
+
+func (x *TrimEventsRequest) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+func (x *TrimEventsRequest) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+type TrimEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of events that this call has deleted.
+	Deleted uint64 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// 0: no event up to `through` is left. Otherwise call again, with this as `from`.
+	Next          uint64 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrimEventsResponse) Reset() {
+	*x = TrimEventsResponse{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrimEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrimEventsResponse) ProtoMessage() {}
+
+func (x *TrimEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrimEventsResponse.ProtoReflect.Descriptor instead.
+func (*TrimEventsResponse) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *TrimEventsResponse) GetDeleted() uint64 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
+func (x *TrimEventsResponse) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
 type CutRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2267,7 +2592,7 @@ type CutRequest struct {
 
 func (x *CutRequest) Reset() {
 	*x = CutRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2604,7 @@ func (x *CutRequest) String() string {
 func (*CutRequest) ProtoMessage() {}
 
 func (x *CutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[23]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2617,7 @@ func (x *CutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutRequest.ProtoReflect.Descriptor instead.
 func (*CutRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{23}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27}
 }
 
 type CutResponse struct {
@@ -2307,7 +2632,7 @@ type CutResponse struct {
 
 func (x *CutResponse) Reset() {
 	*x = CutResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2644,7 @@ func (x *CutResponse) String() string {
 func (*CutResponse) ProtoMessage() {}
 
 func (x *CutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[24]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2657,7 @@ func (x *CutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutResponse.ProtoReflect.Descriptor instead.
 func (*CutResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CutResponse) GetTokens() [][]byte {
@@ -2368,7 +2693,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2380,7 +2705,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[25]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2393,7 +2718,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{25}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SnapshotRequest) GetRanges() []*KeyRange {
@@ -2434,7 +2759,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2446,7 +2771,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[26]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2784,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{26}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SnapshotResponse) GetToken() []byte {
@@ -2504,7 +2829,7 @@ type ScanRequest struct {
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2516,7 +2841,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[27]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2529,7 +2854,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{27}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ScanRequest) GetPrefix() []byte {
@@ -2652,7 +2977,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2664,7 +2989,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[28]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2677,7 +3002,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ScanResponse) GetEntries() []*ScanResponse_Entry {
@@ -2753,7 +3078,7 @@ type ReadPartitionRequest struct {
 
 func (x *ReadPartitionRequest) Reset() {
 	*x = ReadPartitionRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2765,7 +3090,7 @@ func (x *ReadPartitionRequest) String() string {
 func (*ReadPartitionRequest) ProtoMessage() {}
 
 func (x *ReadPartitionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[29]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2778,7 +3103,7 @@ func (x *ReadPartitionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartitionRequest.ProtoReflect.Descriptor instead.
 func (*ReadPartitionRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{29}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReadPartitionRequest) GetPartition() uint32 {
@@ -2847,7 +3172,7 @@ type ReadPartitionResponse struct {
 
 func (x *ReadPartitionResponse) Reset() {
 	*x = ReadPartitionResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +3184,7 @@ func (x *ReadPartitionResponse) String() string {
 func (*ReadPartitionResponse) ProtoMessage() {}
 
 func (x *ReadPartitionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[30]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +3197,7 @@ func (x *ReadPartitionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartitionResponse.ProtoReflect.Descriptor instead.
 func (*ReadPartitionResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{30}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReadPartitionResponse) GetEntries() []*ScanResponse_Entry {
@@ -2924,7 +3249,7 @@ type ReadPartsRequest struct {
 
 func (x *ReadPartsRequest) Reset() {
 	*x = ReadPartsRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2936,7 +3261,7 @@ func (x *ReadPartsRequest) String() string {
 func (*ReadPartsRequest) ProtoMessage() {}
 
 func (x *ReadPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[31]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2949,7 +3274,7 @@ func (x *ReadPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartsRequest.ProtoReflect.Descriptor instead.
 func (*ReadPartsRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{31}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReadPartsRequest) GetKey() []byte {
@@ -3013,7 +3338,7 @@ type ReadPartsResponse struct {
 
 func (x *ReadPartsResponse) Reset() {
 	*x = ReadPartsResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3025,7 +3350,7 @@ func (x *ReadPartsResponse) String() string {
 func (*ReadPartsResponse) ProtoMessage() {}
 
 func (x *ReadPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[32]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3038,7 +3363,7 @@ func (x *ReadPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPartsResponse.ProtoReflect.Descriptor instead.
 func (*ReadPartsResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReadPartsResponse) GetEntry() *ScanResponse_Entry {
@@ -3113,13 +3438,17 @@ type WatchRequest struct {
 	// Only with `atomic`: the watcher wants WatchResponse.snapshot. Nodes ignore this below feature
 	// level 11.
 	SnapshotForParts bool `protobuf:"varint,11,opt,name=snapshot_for_parts,json=snapshotForParts,proto3" json:"snapshot_for_parts,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Only with `key`, which names an event log. The watch also reports the puts of the log's events
+	// while they are in the nodes' memory, in the same update as the counter. This saves a follower a
+	// call of ReadEvents, which it still needs for the events that are left out.
+	WithEvents    bool `protobuf:"varint,12,opt,name=with_events,json=withEvents,proto3" json:"with_events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3131,7 +3460,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[33]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +3473,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{33}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WatchRequest) GetPrefix() []byte {
@@ -3224,6 +3553,13 @@ func (x *WatchRequest) GetSnapshotForParts() bool {
 	return false
 }
 
+func (x *WatchRequest) GetWithEvents() bool {
+	if x != nil {
+		return x.WithEvents
+	}
+	return false
+}
+
 type WatchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Events []*WatchResponse_Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -3259,7 +3595,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3271,7 +3607,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[34]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3284,7 +3620,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchResponse_Event {
@@ -3367,7 +3703,7 @@ type PipelineRequest struct {
 
 func (x *PipelineRequest) Reset() {
 	*x = PipelineRequest{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3379,7 +3715,7 @@ func (x *PipelineRequest) String() string {
 func (*PipelineRequest) ProtoMessage() {}
 
 func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[35]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3392,7 +3728,7 @@ func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest.ProtoReflect.Descriptor instead.
 func (*PipelineRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{35}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PipelineRequest) GetOperations() []*PipelineRequest_Operation {
@@ -3411,7 +3747,7 @@ type PipelineResponse struct {
 
 func (x *PipelineResponse) Reset() {
 	*x = PipelineResponse{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3759,7 @@ func (x *PipelineResponse) String() string {
 func (*PipelineResponse) ProtoMessage() {}
 
 func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[36]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3772,7 @@ func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse.ProtoReflect.Descriptor instead.
 func (*PipelineResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{36}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PipelineResponse) GetAnswers() []*PipelineResponse_Answer {
@@ -3456,7 +3792,7 @@ type KeyWrite_Put struct {
 
 func (x *KeyWrite_Put) Reset() {
 	*x = KeyWrite_Put{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3468,7 +3804,7 @@ func (x *KeyWrite_Put) String() string {
 func (*KeyWrite_Put) ProtoMessage() {}
 
 func (x *KeyWrite_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[37]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +3835,7 @@ type KeyWrite_Delete struct {
 
 func (x *KeyWrite_Delete) Reset() {
 	*x = KeyWrite_Delete{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3511,7 +3847,7 @@ func (x *KeyWrite_Delete) String() string {
 func (*KeyWrite_Delete) ProtoMessage() {}
 
 func (x *KeyWrite_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[38]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3875,7 @@ type KeyWrite_Increment struct {
 
 func (x *KeyWrite_Increment) Reset() {
 	*x = KeyWrite_Increment{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3551,7 +3887,7 @@ func (x *KeyWrite_Increment) String() string {
 func (*KeyWrite_Increment) ProtoMessage() {}
 
 func (x *KeyWrite_Increment) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[39]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3585,7 +3921,7 @@ type KeyWrite_Touch struct {
 
 func (x *KeyWrite_Touch) Reset() {
 	*x = KeyWrite_Touch{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3597,7 +3933,7 @@ func (x *KeyWrite_Touch) String() string {
 func (*KeyWrite_Touch) ProtoMessage() {}
 
 func (x *KeyWrite_Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[40]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3965,7 @@ type KeyWrite_Check struct {
 
 func (x *KeyWrite_Check) Reset() {
 	*x = KeyWrite_Check{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +3977,7 @@ func (x *KeyWrite_Check) String() string {
 func (*KeyWrite_Check) ProtoMessage() {}
 
 func (x *KeyWrite_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[41]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3678,7 +4014,7 @@ type KeyWrite_Edit struct {
 
 func (x *KeyWrite_Edit) Reset() {
 	*x = KeyWrite_Edit{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3690,7 +4026,7 @@ func (x *KeyWrite_Edit) String() string {
 func (*KeyWrite_Edit) ProtoMessage() {}
 
 func (x *KeyWrite_Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[42]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3779,7 +4115,7 @@ type KeyWrite_Draft struct {
 
 func (x *KeyWrite_Draft) Reset() {
 	*x = KeyWrite_Draft{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3791,7 +4127,7 @@ func (x *KeyWrite_Draft) String() string {
 func (*KeyWrite_Draft) ProtoMessage() {}
 
 func (x *KeyWrite_Draft) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[43]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3821,6 +4157,60 @@ func (x *KeyWrite_Draft) GetParts() []*Part {
 	return nil
 }
 
+// Appends events to the event log whose name is the key. Conditions apply to the log's counter,
+// and `ttl_ms` or `expires_at_ms` to the events. Needs feature level 11.
+//
+// In a batch or a transaction, appends come before all other items, and their logs have the same
+// tag. No other item may name the counter or a new event, and older events may only be checked or
+// deleted. Each value counts as an item with the key of its event.
+//
+// Nothing is written, and the call fails with BAD_REQUEST, if the counter is not a number from 0
+// up (field "counter"), or if the key of a new event exists already (field "event").
+type KeyWrite_Append struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At least one. They get consecutive positions.
+	Values        [][]byte `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyWrite_Append) Reset() {
+	*x = KeyWrite_Append{}
+	mi := &file_kvd_goclient_kv_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyWrite_Append) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyWrite_Append) ProtoMessage() {}
+
+func (x *KeyWrite_Append) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_kv_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyWrite_Append.ProtoReflect.Descriptor instead.
+func (*KeyWrite_Append) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{11, 7}
+}
+
+func (x *KeyWrite_Append) GetValues() [][]byte {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 type BatchItem_Put struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
@@ -3830,7 +4220,7 @@ type BatchItem_Put struct {
 
 func (x *BatchItem_Put) Reset() {
 	*x = BatchItem_Put{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3842,7 +4232,7 @@ func (x *BatchItem_Put) String() string {
 func (*BatchItem_Put) ProtoMessage() {}
 
 func (x *BatchItem_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[44]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3873,7 +4263,7 @@ type BatchItem_Delete struct {
 
 func (x *BatchItem_Delete) Reset() {
 	*x = BatchItem_Delete{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3885,7 +4275,7 @@ func (x *BatchItem_Delete) String() string {
 func (*BatchItem_Delete) ProtoMessage() {}
 
 func (x *BatchItem_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[45]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,7 +4304,7 @@ type CutResponse_State struct {
 
 func (x *CutResponse_State) Reset() {
 	*x = CutResponse_State{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +4316,7 @@ func (x *CutResponse_State) String() string {
 func (*CutResponse_State) ProtoMessage() {}
 
 func (x *CutResponse_State) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[46]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +4329,7 @@ func (x *CutResponse_State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CutResponse_State.ProtoReflect.Descriptor instead.
 func (*CutResponse_State) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{24, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28, 0}
 }
 
 func (x *CutResponse_State) GetIndex() uint64 {
@@ -3976,7 +4366,7 @@ type ScanResponse_Entry struct {
 
 func (x *ScanResponse_Entry) Reset() {
 	*x = ScanResponse_Entry{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[47]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3988,7 +4378,7 @@ func (x *ScanResponse_Entry) String() string {
 func (*ScanResponse_Entry) ProtoMessage() {}
 
 func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[47]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4001,7 +4391,7 @@ func (x *ScanResponse_Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse_Entry.ProtoReflect.Descriptor instead.
 func (*ScanResponse_Entry) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{28, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{32, 0}
 }
 
 func (x *ScanResponse_Entry) GetKey() []byte {
@@ -4086,7 +4476,7 @@ type WatchResponse_Event struct {
 
 func (x *WatchResponse_Event) Reset() {
 	*x = WatchResponse_Event{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[48]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4098,7 +4488,7 @@ func (x *WatchResponse_Event) String() string {
 func (*WatchResponse_Event) ProtoMessage() {}
 
 func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[48]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4111,7 +4501,7 @@ func (x *WatchResponse_Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse_Event.ProtoReflect.Descriptor instead.
 func (*WatchResponse_Event) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{34, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{38, 0}
 }
 
 func (x *WatchResponse_Event) GetKind() WatchResponse_Event_Kind {
@@ -4203,6 +4593,8 @@ type PipelineRequest_Operation struct {
 	//	*PipelineRequest_Operation_Scan
 	//	*PipelineRequest_Operation_Transact
 	//	*PipelineRequest_Operation_Read
+	//	*PipelineRequest_Operation_ReadEvents
+	//	*PipelineRequest_Operation_TrimEvents
 	Request       isPipelineRequest_Operation_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4210,7 +4602,7 @@ type PipelineRequest_Operation struct {
 
 func (x *PipelineRequest_Operation) Reset() {
 	*x = PipelineRequest_Operation{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[50]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4222,7 +4614,7 @@ func (x *PipelineRequest_Operation) String() string {
 func (*PipelineRequest_Operation) ProtoMessage() {}
 
 func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[50]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4235,7 +4627,7 @@ func (x *PipelineRequest_Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest_Operation.ProtoReflect.Descriptor instead.
 func (*PipelineRequest_Operation) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{35, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{39, 0}
 }
 
 func (x *PipelineRequest_Operation) GetTag() uint64 {
@@ -4340,6 +4732,24 @@ func (x *PipelineRequest_Operation) GetRead() *ReadRequest {
 	return nil
 }
 
+func (x *PipelineRequest_Operation) GetReadEvents() *ReadEventsRequest {
+	if x != nil {
+		if x, ok := x.Request.(*PipelineRequest_Operation_ReadEvents); ok {
+			return x.ReadEvents
+		}
+	}
+	return nil
+}
+
+func (x *PipelineRequest_Operation) GetTrimEvents() *TrimEventsRequest {
+	if x != nil {
+		if x, ok := x.Request.(*PipelineRequest_Operation_TrimEvents); ok {
+			return x.TrimEvents
+		}
+	}
+	return nil
+}
+
 type isPipelineRequest_Operation_Request interface {
 	isPipelineRequest_Operation_Request()
 }
@@ -4380,6 +4790,14 @@ type PipelineRequest_Operation_Read struct {
 	Read *ReadRequest `protobuf:"bytes,11,opt,name=read,proto3,oneof"`
 }
 
+type PipelineRequest_Operation_ReadEvents struct {
+	ReadEvents *ReadEventsRequest `protobuf:"bytes,12,opt,name=read_events,json=readEvents,proto3,oneof"`
+}
+
+type PipelineRequest_Operation_TrimEvents struct {
+	TrimEvents *TrimEventsRequest `protobuf:"bytes,13,opt,name=trim_events,json=trimEvents,proto3,oneof"`
+}
+
 func (*PipelineRequest_Operation_Get) isPipelineRequest_Operation_Request() {}
 
 func (*PipelineRequest_Operation_Put) isPipelineRequest_Operation_Request() {}
@@ -4398,6 +4816,10 @@ func (*PipelineRequest_Operation_Transact) isPipelineRequest_Operation_Request()
 
 func (*PipelineRequest_Operation_Read) isPipelineRequest_Operation_Request() {}
 
+func (*PipelineRequest_Operation_ReadEvents) isPipelineRequest_Operation_Request() {}
+
+func (*PipelineRequest_Operation_TrimEvents) isPipelineRequest_Operation_Request() {}
+
 type PipelineResponse_Answer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Tag   uint64                 `protobuf:"varint,1,opt,name=tag,proto3" json:"tag,omitempty"`
@@ -4413,6 +4835,8 @@ type PipelineResponse_Answer struct {
 	//	*PipelineResponse_Answer_Scan
 	//	*PipelineResponse_Answer_Transact
 	//	*PipelineResponse_Answer_Read
+	//	*PipelineResponse_Answer_ReadEvents
+	//	*PipelineResponse_Answer_TrimEvents
 	Result        isPipelineResponse_Answer_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4420,7 +4844,7 @@ type PipelineResponse_Answer struct {
 
 func (x *PipelineResponse_Answer) Reset() {
 	*x = PipelineResponse_Answer{}
-	mi := &file_kvd_goclient_kv_proto_msgTypes[51]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4856,7 @@ func (x *PipelineResponse_Answer) String() string {
 func (*PipelineResponse_Answer) ProtoMessage() {}
 
 func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_kv_proto_msgTypes[51]
+	mi := &file_kvd_goclient_kv_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4869,7 @@ func (x *PipelineResponse_Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse_Answer.ProtoReflect.Descriptor instead.
 func (*PipelineResponse_Answer) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{36, 0}
+	return file_kvd_goclient_kv_proto_rawDescGZIP(), []int{40, 0}
 }
 
 func (x *PipelineResponse_Answer) GetTag() uint64 {
@@ -4552,6 +4976,24 @@ func (x *PipelineResponse_Answer) GetRead() *ReadResponse {
 	return nil
 }
 
+func (x *PipelineResponse_Answer) GetReadEvents() *ReadEventsResponse {
+	if x != nil {
+		if x, ok := x.Result.(*PipelineResponse_Answer_ReadEvents); ok {
+			return x.ReadEvents
+		}
+	}
+	return nil
+}
+
+func (x *PipelineResponse_Answer) GetTrimEvents() *TrimEventsResponse {
+	if x != nil {
+		if x, ok := x.Result.(*PipelineResponse_Answer_TrimEvents); ok {
+			return x.TrimEvents
+		}
+	}
+	return nil
+}
+
 type isPipelineResponse_Answer_Result interface {
 	isPipelineResponse_Answer_Result()
 }
@@ -4597,6 +5039,14 @@ type PipelineResponse_Answer_Read struct {
 	Read *ReadResponse `protobuf:"bytes,11,opt,name=read,proto3,oneof"`
 }
 
+type PipelineResponse_Answer_ReadEvents struct {
+	ReadEvents *ReadEventsResponse `protobuf:"bytes,12,opt,name=read_events,json=readEvents,proto3,oneof"`
+}
+
+type PipelineResponse_Answer_TrimEvents struct {
+	TrimEvents *TrimEventsResponse `protobuf:"bytes,13,opt,name=trim_events,json=trimEvents,proto3,oneof"`
+}
+
 func (*PipelineResponse_Answer_Refusal) isPipelineResponse_Answer_Result() {}
 
 func (*PipelineResponse_Answer_Get) isPipelineResponse_Answer_Result() {}
@@ -4616,6 +5066,10 @@ func (*PipelineResponse_Answer_Scan) isPipelineResponse_Answer_Result() {}
 func (*PipelineResponse_Answer_Transact) isPipelineResponse_Answer_Result() {}
 
 func (*PipelineResponse_Answer_Read) isPipelineResponse_Answer_Result() {}
+
+func (*PipelineResponse_Answer_ReadEvents) isPipelineResponse_Answer_Result() {}
+
+func (*PipelineResponse_Answer_TrimEvents) isPipelineResponse_Answer_Result() {}
 
 var File_kvd_goclient_kv_proto protoreflect.FileDescriptor
 
@@ -4693,7 +5147,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x04Part\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x19\n" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"\x81\t\n" +
+	"\x06_value\"\xdc\t\n" +
 	"\bKeyWrite\x12.\n" +
 	"\x03put\x18\x01 \x01(\v2\x1a.kvd.goclient.KeyWrite.PutH\x00R\x03put\x127\n" +
 	"\x06delete\x18\x02 \x01(\v2\x1d.kvd.goclient.KeyWrite.DeleteH\x00R\x06delete\x12@\n" +
@@ -4701,7 +5155,8 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x05touch\x18\x04 \x01(\v2\x1c.kvd.goclient.KeyWrite.TouchH\x00R\x05touch\x124\n" +
 	"\x05check\x18\x05 \x01(\v2\x1c.kvd.goclient.KeyWrite.CheckH\x00R\x05check\x121\n" +
 	"\x04edit\x18\r \x01(\v2\x1b.kvd.goclient.KeyWrite.EditH\x00R\x04edit\x124\n" +
-	"\x05draft\x18\x0e \x01(\v2\x1c.kvd.goclient.KeyWrite.DraftH\x00R\x05draft\x12\"\n" +
+	"\x05draft\x18\x0e \x01(\v2\x1c.kvd.goclient.KeyWrite.DraftH\x00R\x05draft\x127\n" +
+	"\x06append\x18\x0f \x01(\v2\x1d.kvd.goclient.KeyWrite.AppendH\x00R\x06append\x12\"\n" +
 	"\n" +
 	"if_version\x18\x06 \x01(\x04H\x02R\tifVersion\x88\x01\x01\x12\x1e\n" +
 	"\bif_value\x18\a \x01(\fH\x03R\aifValue\x88\x01\x01\x12 \n" +
@@ -4737,7 +5192,9 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x04base\x1aA\n" +
 	"\x05Draft\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
-	"\x05parts\x18\x02 \x03(\v2\x12.kvd.goclient.PartR\x05partsB\b\n" +
+	"\x05parts\x18\x02 \x03(\v2\x12.kvd.goclient.PartR\x05parts\x1a \n" +
+	"\x06Append\x12\x16\n" +
+	"\x06values\x18\x01 \x03(\fR\x06valuesB\b\n" +
 	"\x06actionB\b\n" +
 	"\x06expiryB\r\n" +
 	"\v_if_versionB\v\n" +
@@ -4748,12 +5205,13 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12,\n" +
 	"\x05write\x18\x02 \x01(\v2\x16.kvd.goclient.KeyWriteR\x05write\x126\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\v2\x17.kvd.goclient.RequestIdR\trequestId\"\xcf\x01\n" +
+	"request_id\x18\x03 \x01(\v2\x17.kvd.goclient.RequestIdR\trequestId\"\xeb\x01\n" +
 	"\rWriteResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\awritten\x18\x02 \x01(\bR\awritten\x12*\n" +
 	"\x0eactual_version\x18\x03 \x01(\x04H\x00R\ractualVersion\x88\x01\x01\x12\x15\n" +
-	"\x03sum\x18\x04 \x01(\x12H\x01R\x03sum\x88\x01\x01\x12,\n" +
+	"\x03sum\x18\x04 \x01(\x12H\x01R\x03sum\x88\x01\x01\x12\x1a\n" +
+	"\bposition\x18\x05 \x01(\x04R\bposition\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
 	"\x0f_actual_versionB\x06\n" +
 	"\x04_sum\"J\n" +
@@ -4782,28 +5240,30 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\fBatchRequest\x12-\n" +
 	"\x05items\x18\x01 \x03(\v2\x17.kvd.goclient.BatchItemR\x05items\x126\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\v2\x17.kvd.goclient.RequestIdR\trequestId\"\xcf\x01\n" +
+	"request_id\x18\x03 \x01(\v2\x17.kvd.goclient.RequestIdR\trequestId\"\xed\x01\n" +
 	"\rBatchResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\awritten\x18\x02 \x01(\bR\awritten\x12*\n" +
 	"\x0eactual_version\x18\x03 \x01(\x04H\x00R\ractualVersion\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12,\n" +
+	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12\x1c\n" +
+	"\tpositions\x18\x05 \x03(\x04R\tpositions\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
 	"\x0f_actual_version\"\x9a\x01\n" +
 	"\x0fTransactRequest\x12-\n" +
 	"\x05items\x18\x01 \x03(\v2\x17.kvd.goclient.BatchItemR\x05items\x126\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\v2\x17.kvd.goclient.RequestIdR\trequestId\x12 \n" +
-	"\vreservation\x18\x04 \x01(\fR\vreservation\"\xdb\x01\n" +
+	"\vreservation\x18\x04 \x01(\fR\vreservation\"\xf9\x01\n" +
 	"\x10TransactResponse\x12\x18\n" +
 	"\awritten\x18\x02 \x01(\bR\awritten\x12*\n" +
 	"\x0eactual_version\x18\x03 \x01(\x04H\x00R\ractualVersion\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"failed_key\x18\x04 \x01(\fR\tfailedKey\x12!\n" +
-	"\frange_failed\x18\x05 \x01(\bR\vrangeFailed\x12,\n" +
+	"\frange_failed\x18\x05 \x01(\bR\vrangeFailed\x12\x1c\n" +
+	"\tpositions\x18\x06 \x03(\x04R\tpositions\x12,\n" +
 	"\x06served\x18\x0f \x01(\v2\x14.kvd.goclient.ServedR\x06servedB\x11\n" +
-	"\x0f_actual_version\"\xe6\x01\n" +
+	"\x0f_actual_version\"\xc1\x02\n" +
 	"\vReadRequest\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x1f\n" +
 	"\vomit_values\x18\x02 \x01(\bR\n" +
@@ -4812,12 +5272,31 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vreservation\x18\x04 \x01(\fR\vreservation\x12#\n" +
 	"\raccepts_parts\x18\x05 \x01(\bR\facceptsParts\x12%\n" +
 	"\x0eaccepts_pieces\x18\x06 \x01(\bR\racceptsPieces\x12\x1a\n" +
-	"\bsnapshot\x18\a \x01(\fR\bsnapshot\"\x9d\x01\n" +
+	"\bsnapshot\x18\a \x01(\fR\bsnapshot\x12.\n" +
+	"\x06ranges\x18\b \x03(\v2\x16.kvd.goclient.KeyRangeR\x06ranges\x12)\n" +
+	"\x10excludes_writers\x18\t \x01(\bR\x0fexcludesWriters\"\x9d\x01\n" +
 	"\fReadResponse\x121\n" +
 	"\x06values\x18\x01 \x03(\v2\x19.kvd.goclient.GetResponseR\x06values\x12 \n" +
 	"\vreservation\x18\x02 \x01(\fR\vreservation\x12\x1c\n" +
 	"\tcontended\x18\x03 \x01(\bR\tcontended\x12\x1a\n" +
-	"\bsnapshot\x18\x04 \x01(\fR\bsnapshot\"\f\n" +
+	"\bsnapshot\x18\x04 \x01(\fR\bsnapshot\"}\n" +
+	"\x11ReadEventsRequest\x12\x10\n" +
+	"\x03log\x18\x01 \x01(\fR\x03log\x12\x19\n" +
+	"\x05after\x18\x02 \x01(\x04H\x00R\x05after\x88\x01\x01\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x1b\n" +
+	"\tmax_bytes\x18\x04 \x01(\rR\bmaxBytesB\b\n" +
+	"\x06_after\"V\n" +
+	"\x12ReadEventsResponse\x12\x16\n" +
+	"\x06values\x18\x01 \x03(\fR\x06values\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\"S\n" +
+	"\x11TrimEventsRequest\x12\x10\n" +
+	"\x03log\x18\x01 \x01(\fR\x03log\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\x04R\x04from\"B\n" +
+	"\x12TrimEventsResponse\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\x04R\adeleted\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\"\f\n" +
 	"\n" +
 	"CutRequest\"\x93\x01\n" +
 	"\vCutResponse\x12\x16\n" +
@@ -4913,7 +5392,7 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"totalParts\x12\x1f\n" +
 	"\vtotal_bytes\x18\x05 \x01(\x04R\n" +
 	"totalBytes\x12\x12\n" +
-	"\x04next\x18\x06 \x01(\fR\x04next\"\xa7\x03\n" +
+	"\x04next\x18\x06 \x01(\fR\x04next\"\xc8\x03\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x123\n" +
 	"\x04from\x18\x02 \x01(\x0e2\x1f.kvd.goclient.WatchRequest.FromR\x04from\x12\x16\n" +
@@ -4929,7 +5408,9 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\vinterval_ms\x18\n" +
 	" \x01(\rR\n" +
 	"intervalMs\x12,\n" +
-	"\x12snapshot_for_parts\x18\v \x01(\bR\x10snapshotForParts\":\n" +
+	"\x12snapshot_for_parts\x18\v \x01(\bR\x10snapshotForParts\x12\x1f\n" +
+	"\vwith_events\x18\f \x01(\bR\n" +
+	"withEvents\":\n" +
 	"\x04From\x12\x14\n" +
 	"\x10FROM_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -4970,11 +5451,11 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x0e_expires_at_ms\x1a:\n" +
 	"\fTimesMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xfe\x04\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x86\x06\n" +
 	"\x0fPipelineRequest\x12G\n" +
 	"\n" +
 	"operations\x18\x01 \x03(\v2'.kvd.goclient.PipelineRequest.OperationR\n" +
-	"operations\x1a\xa1\x04\n" +
+	"operations\x1a\xa9\x05\n" +
 	"\tOperation\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12\x1d\n" +
 	"\n" +
@@ -4988,10 +5469,14 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x04scan\x18\t \x01(\v2\x19.kvd.goclient.ScanRequestH\x00R\x04scan\x12;\n" +
 	"\btransact\x18\n" +
 	" \x01(\v2\x1d.kvd.goclient.TransactRequestH\x00R\btransact\x12/\n" +
-	"\x04read\x18\v \x01(\v2\x19.kvd.goclient.ReadRequestH\x00R\x04readB\t\n" +
-	"\arequest\"\x8d\x05\n" +
+	"\x04read\x18\v \x01(\v2\x19.kvd.goclient.ReadRequestH\x00R\x04read\x12B\n" +
+	"\vread_events\x18\f \x01(\v2\x1f.kvd.goclient.ReadEventsRequestH\x00R\n" +
+	"readEvents\x12B\n" +
+	"\vtrim_events\x18\r \x01(\v2\x1f.kvd.goclient.TrimEventsRequestH\x00R\n" +
+	"trimEventsB\t\n" +
+	"\arequest\"\x97\x06\n" +
 	"\x10PipelineResponse\x12?\n" +
-	"\aanswers\x18\x01 \x03(\v2%.kvd.goclient.PipelineResponse.AnswerR\aanswers\x1a\xb7\x04\n" +
+	"\aanswers\x18\x01 \x03(\v2%.kvd.goclient.PipelineResponse.AnswerR\aanswers\x1a\xc1\x05\n" +
 	"\x06Answer\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12.\n" +
 	"\arefusal\x18\x02 \x01(\v2\x12.google.rpc.StatusH\x00R\arefusal\x12-\n" +
@@ -5004,12 +5489,16 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\x04scan\x18\t \x01(\v2\x1a.kvd.goclient.ScanResponseH\x00R\x04scan\x12<\n" +
 	"\btransact\x18\n" +
 	" \x01(\v2\x1e.kvd.goclient.TransactResponseH\x00R\btransact\x120\n" +
-	"\x04read\x18\v \x01(\v2\x1a.kvd.goclient.ReadResponseH\x00R\x04readB\b\n" +
+	"\x04read\x18\v \x01(\v2\x1a.kvd.goclient.ReadResponseH\x00R\x04read\x12C\n" +
+	"\vread_events\x18\f \x01(\v2 .kvd.goclient.ReadEventsResponseH\x00R\n" +
+	"readEvents\x12C\n" +
+	"\vtrim_events\x18\r \x01(\v2 .kvd.goclient.TrimEventsResponseH\x00R\n" +
+	"trimEventsB\b\n" +
 	"\x06result*_\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CONSISTENCY_LINEARIZABLE\x10\x01\x12\x15\n" +
-	"\x11CONSISTENCY_STALE\x10\x022\x9e\b\n" +
+	"\x11CONSISTENCY_STALE\x10\x022\xc0\t\n" +
 	"\x02KV\x12:\n" +
 	"\x03Get\x12\x18.kvd.goclient.GetRequest\x1a\x19.kvd.goclient.GetResponse\x12:\n" +
 	"\x03Put\x12\x18.kvd.goclient.PutRequest\x1a\x19.kvd.goclient.PutResponse\x12C\n" +
@@ -5024,7 +5513,11 @@ const file_kvd_goclient_kv_proto_rawDesc = "" +
 	"\bSnapshot\x12\x1d.kvd.goclient.SnapshotRequest\x1a\x1e.kvd.goclient.SnapshotResponse\x12X\n" +
 	"\rReadPartition\x12\".kvd.goclient.ReadPartitionRequest\x1a#.kvd.goclient.ReadPartitionResponse\x12L\n" +
 	"\tReadParts\x12\x1e.kvd.goclient.ReadPartsRequest\x1a\x1f.kvd.goclient.ReadPartsResponse\x12:\n" +
-	"\x03Cut\x12\x18.kvd.goclient.CutRequest\x1a\x19.kvd.goclient.CutResponse\x12B\n" +
+	"\x03Cut\x12\x18.kvd.goclient.CutRequest\x1a\x19.kvd.goclient.CutResponse\x12O\n" +
+	"\n" +
+	"ReadEvents\x12\x1f.kvd.goclient.ReadEventsRequest\x1a .kvd.goclient.ReadEventsResponse\x12O\n" +
+	"\n" +
+	"TrimEvents\x12\x1f.kvd.goclient.TrimEventsRequest\x1a .kvd.goclient.TrimEventsResponse\x12B\n" +
 	"\x05Watch\x12\x1a.kvd.goclient.WatchRequest\x1a\x1b.kvd.goclient.WatchResponse0\x01B/Z-git.example.org/kvd.git/client/go/internal/pbb\x06proto3"
 
 var (
@@ -5040,7 +5533,7 @@ func file_kvd_goclient_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kvd_goclient_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_kvd_goclient_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_kvd_goclient_kv_proto_goTypes = []any{
 	(Consistency)(0),                  // 0: kvd.goclient.Consistency
 	(KeyWrite_Touch_IfEnd)(0),         // 1: kvd.goclient.KeyWrite.Touch.IfEnd
@@ -5070,36 +5563,41 @@ var file_kvd_goclient_kv_proto_goTypes = []any{
 	(*TransactResponse)(nil),          // 25: kvd.goclient.TransactResponse
 	(*ReadRequest)(nil),               // 26: kvd.goclient.ReadRequest
 	(*ReadResponse)(nil),              // 27: kvd.goclient.ReadResponse
-	(*CutRequest)(nil),                // 28: kvd.goclient.CutRequest
-	(*CutResponse)(nil),               // 29: kvd.goclient.CutResponse
-	(*SnapshotRequest)(nil),           // 30: kvd.goclient.SnapshotRequest
-	(*SnapshotResponse)(nil),          // 31: kvd.goclient.SnapshotResponse
-	(*ScanRequest)(nil),               // 32: kvd.goclient.ScanRequest
-	(*ScanResponse)(nil),              // 33: kvd.goclient.ScanResponse
-	(*ReadPartitionRequest)(nil),      // 34: kvd.goclient.ReadPartitionRequest
-	(*ReadPartitionResponse)(nil),     // 35: kvd.goclient.ReadPartitionResponse
-	(*ReadPartsRequest)(nil),          // 36: kvd.goclient.ReadPartsRequest
-	(*ReadPartsResponse)(nil),         // 37: kvd.goclient.ReadPartsResponse
-	(*WatchRequest)(nil),              // 38: kvd.goclient.WatchRequest
-	(*WatchResponse)(nil),             // 39: kvd.goclient.WatchResponse
-	(*PipelineRequest)(nil),           // 40: kvd.goclient.PipelineRequest
-	(*PipelineResponse)(nil),          // 41: kvd.goclient.PipelineResponse
-	(*KeyWrite_Put)(nil),              // 42: kvd.goclient.KeyWrite.Put
-	(*KeyWrite_Delete)(nil),           // 43: kvd.goclient.KeyWrite.Delete
-	(*KeyWrite_Increment)(nil),        // 44: kvd.goclient.KeyWrite.Increment
-	(*KeyWrite_Touch)(nil),            // 45: kvd.goclient.KeyWrite.Touch
-	(*KeyWrite_Check)(nil),            // 46: kvd.goclient.KeyWrite.Check
-	(*KeyWrite_Edit)(nil),             // 47: kvd.goclient.KeyWrite.Edit
-	(*KeyWrite_Draft)(nil),            // 48: kvd.goclient.KeyWrite.Draft
-	(*BatchItem_Put)(nil),             // 49: kvd.goclient.BatchItem.Put
-	(*BatchItem_Delete)(nil),          // 50: kvd.goclient.BatchItem.Delete
-	(*CutResponse_State)(nil),         // 51: kvd.goclient.CutResponse.State
-	(*ScanResponse_Entry)(nil),        // 52: kvd.goclient.ScanResponse.Entry
-	(*WatchResponse_Event)(nil),       // 53: kvd.goclient.WatchResponse.Event
-	nil,                               // 54: kvd.goclient.WatchResponse.TimesMsEntry
-	(*PipelineRequest_Operation)(nil), // 55: kvd.goclient.PipelineRequest.Operation
-	(*PipelineResponse_Answer)(nil),   // 56: kvd.goclient.PipelineResponse.Answer
-	(*status.Status)(nil),             // 57: google.rpc.Status
+	(*ReadEventsRequest)(nil),         // 28: kvd.goclient.ReadEventsRequest
+	(*ReadEventsResponse)(nil),        // 29: kvd.goclient.ReadEventsResponse
+	(*TrimEventsRequest)(nil),         // 30: kvd.goclient.TrimEventsRequest
+	(*TrimEventsResponse)(nil),        // 31: kvd.goclient.TrimEventsResponse
+	(*CutRequest)(nil),                // 32: kvd.goclient.CutRequest
+	(*CutResponse)(nil),               // 33: kvd.goclient.CutResponse
+	(*SnapshotRequest)(nil),           // 34: kvd.goclient.SnapshotRequest
+	(*SnapshotResponse)(nil),          // 35: kvd.goclient.SnapshotResponse
+	(*ScanRequest)(nil),               // 36: kvd.goclient.ScanRequest
+	(*ScanResponse)(nil),              // 37: kvd.goclient.ScanResponse
+	(*ReadPartitionRequest)(nil),      // 38: kvd.goclient.ReadPartitionRequest
+	(*ReadPartitionResponse)(nil),     // 39: kvd.goclient.ReadPartitionResponse
+	(*ReadPartsRequest)(nil),          // 40: kvd.goclient.ReadPartsRequest
+	(*ReadPartsResponse)(nil),         // 41: kvd.goclient.ReadPartsResponse
+	(*WatchRequest)(nil),              // 42: kvd.goclient.WatchRequest
+	(*WatchResponse)(nil),             // 43: kvd.goclient.WatchResponse
+	(*PipelineRequest)(nil),           // 44: kvd.goclient.PipelineRequest
+	(*PipelineResponse)(nil),          // 45: kvd.goclient.PipelineResponse
+	(*KeyWrite_Put)(nil),              // 46: kvd.goclient.KeyWrite.Put
+	(*KeyWrite_Delete)(nil),           // 47: kvd.goclient.KeyWrite.Delete
+	(*KeyWrite_Increment)(nil),        // 48: kvd.goclient.KeyWrite.Increment
+	(*KeyWrite_Touch)(nil),            // 49: kvd.goclient.KeyWrite.Touch
+	(*KeyWrite_Check)(nil),            // 50: kvd.goclient.KeyWrite.Check
+	(*KeyWrite_Edit)(nil),             // 51: kvd.goclient.KeyWrite.Edit
+	(*KeyWrite_Draft)(nil),            // 52: kvd.goclient.KeyWrite.Draft
+	(*KeyWrite_Append)(nil),           // 53: kvd.goclient.KeyWrite.Append
+	(*BatchItem_Put)(nil),             // 54: kvd.goclient.BatchItem.Put
+	(*BatchItem_Delete)(nil),          // 55: kvd.goclient.BatchItem.Delete
+	(*CutResponse_State)(nil),         // 56: kvd.goclient.CutResponse.State
+	(*ScanResponse_Entry)(nil),        // 57: kvd.goclient.ScanResponse.Entry
+	(*WatchResponse_Event)(nil),       // 58: kvd.goclient.WatchResponse.Event
+	nil,                               // 59: kvd.goclient.WatchResponse.TimesMsEntry
+	(*PipelineRequest_Operation)(nil), // 60: kvd.goclient.PipelineRequest.Operation
+	(*PipelineResponse_Answer)(nil),   // 61: kvd.goclient.PipelineResponse.Answer
+	(*status.Status)(nil),             // 62: google.rpc.Status
 }
 var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	0,  // 0: kvd.goclient.GetRequest.consistency:type_name -> kvd.goclient.Consistency
@@ -5110,99 +5608,109 @@ var file_kvd_goclient_kv_proto_depIdxs = []int32{
 	6,  // 5: kvd.goclient.DeleteResponse.served:type_name -> kvd.goclient.Served
 	5,  // 6: kvd.goclient.IncrementRequest.request_id:type_name -> kvd.goclient.RequestId
 	6,  // 7: kvd.goclient.IncrementResponse.served:type_name -> kvd.goclient.Served
-	42, // 8: kvd.goclient.KeyWrite.put:type_name -> kvd.goclient.KeyWrite.Put
-	43, // 9: kvd.goclient.KeyWrite.delete:type_name -> kvd.goclient.KeyWrite.Delete
-	44, // 10: kvd.goclient.KeyWrite.increment:type_name -> kvd.goclient.KeyWrite.Increment
-	45, // 11: kvd.goclient.KeyWrite.touch:type_name -> kvd.goclient.KeyWrite.Touch
-	46, // 12: kvd.goclient.KeyWrite.check:type_name -> kvd.goclient.KeyWrite.Check
-	47, // 13: kvd.goclient.KeyWrite.edit:type_name -> kvd.goclient.KeyWrite.Edit
-	48, // 14: kvd.goclient.KeyWrite.draft:type_name -> kvd.goclient.KeyWrite.Draft
-	16, // 15: kvd.goclient.WriteRequest.write:type_name -> kvd.goclient.KeyWrite
-	5,  // 16: kvd.goclient.WriteRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 17: kvd.goclient.WriteResponse.served:type_name -> kvd.goclient.Served
-	19, // 18: kvd.goclient.RangeCheck.empty:type_name -> kvd.goclient.KeyRange
-	49, // 19: kvd.goclient.BatchItem.put:type_name -> kvd.goclient.BatchItem.Put
-	50, // 20: kvd.goclient.BatchItem.delete:type_name -> kvd.goclient.BatchItem.Delete
-	16, // 21: kvd.goclient.BatchItem.write:type_name -> kvd.goclient.KeyWrite
-	20, // 22: kvd.goclient.BatchItem.range:type_name -> kvd.goclient.RangeCheck
-	21, // 23: kvd.goclient.BatchRequest.items:type_name -> kvd.goclient.BatchItem
-	5,  // 24: kvd.goclient.BatchRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 25: kvd.goclient.BatchResponse.served:type_name -> kvd.goclient.Served
-	21, // 26: kvd.goclient.TransactRequest.items:type_name -> kvd.goclient.BatchItem
-	5,  // 27: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
-	6,  // 28: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
-	8,  // 29: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
-	51, // 30: kvd.goclient.CutResponse.states:type_name -> kvd.goclient.CutResponse.State
-	19, // 31: kvd.goclient.SnapshotRequest.ranges:type_name -> kvd.goclient.KeyRange
-	2,  // 32: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
-	0,  // 33: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
-	52, // 34: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	52, // 35: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
-	52, // 36: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
-	15, // 37: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
-	3,  // 38: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
-	53, // 39: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
-	54, // 40: kvd.goclient.WatchResponse.times_ms:type_name -> kvd.goclient.WatchResponse.TimesMsEntry
-	55, // 41: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
-	56, // 42: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
-	1,  // 43: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
-	15, // 44: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
-	15, // 45: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
-	4,  // 46: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
-	7,  // 47: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
-	9,  // 48: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
-	11, // 49: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
-	13, // 50: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
-	22, // 51: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
-	17, // 52: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
-	32, // 53: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
-	24, // 54: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
-	26, // 55: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
-	57, // 56: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
-	8,  // 57: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
-	10, // 58: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
-	12, // 59: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
-	14, // 60: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
-	23, // 61: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
-	18, // 62: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
-	33, // 63: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
-	25, // 64: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
-	27, // 65: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
-	7,  // 66: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
-	9,  // 67: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
-	11, // 68: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
-	13, // 69: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
-	22, // 70: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
-	24, // 71: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
-	26, // 72: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
-	40, // 73: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
-	17, // 74: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
-	32, // 75: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
-	30, // 76: kvd.goclient.KV.Snapshot:input_type -> kvd.goclient.SnapshotRequest
-	34, // 77: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
-	36, // 78: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
-	28, // 79: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
-	38, // 80: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
-	8,  // 81: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
-	10, // 82: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
-	12, // 83: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
-	14, // 84: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
-	23, // 85: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
-	25, // 86: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
-	27, // 87: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
-	41, // 88: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
-	18, // 89: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
-	33, // 90: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
-	31, // 91: kvd.goclient.KV.Snapshot:output_type -> kvd.goclient.SnapshotResponse
-	35, // 92: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
-	37, // 93: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
-	29, // 94: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
-	39, // 95: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
-	81, // [81:96] is the sub-list for method output_type
-	66, // [66:81] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	46, // 8: kvd.goclient.KeyWrite.put:type_name -> kvd.goclient.KeyWrite.Put
+	47, // 9: kvd.goclient.KeyWrite.delete:type_name -> kvd.goclient.KeyWrite.Delete
+	48, // 10: kvd.goclient.KeyWrite.increment:type_name -> kvd.goclient.KeyWrite.Increment
+	49, // 11: kvd.goclient.KeyWrite.touch:type_name -> kvd.goclient.KeyWrite.Touch
+	50, // 12: kvd.goclient.KeyWrite.check:type_name -> kvd.goclient.KeyWrite.Check
+	51, // 13: kvd.goclient.KeyWrite.edit:type_name -> kvd.goclient.KeyWrite.Edit
+	52, // 14: kvd.goclient.KeyWrite.draft:type_name -> kvd.goclient.KeyWrite.Draft
+	53, // 15: kvd.goclient.KeyWrite.append:type_name -> kvd.goclient.KeyWrite.Append
+	16, // 16: kvd.goclient.WriteRequest.write:type_name -> kvd.goclient.KeyWrite
+	5,  // 17: kvd.goclient.WriteRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 18: kvd.goclient.WriteResponse.served:type_name -> kvd.goclient.Served
+	19, // 19: kvd.goclient.RangeCheck.empty:type_name -> kvd.goclient.KeyRange
+	54, // 20: kvd.goclient.BatchItem.put:type_name -> kvd.goclient.BatchItem.Put
+	55, // 21: kvd.goclient.BatchItem.delete:type_name -> kvd.goclient.BatchItem.Delete
+	16, // 22: kvd.goclient.BatchItem.write:type_name -> kvd.goclient.KeyWrite
+	20, // 23: kvd.goclient.BatchItem.range:type_name -> kvd.goclient.RangeCheck
+	21, // 24: kvd.goclient.BatchRequest.items:type_name -> kvd.goclient.BatchItem
+	5,  // 25: kvd.goclient.BatchRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 26: kvd.goclient.BatchResponse.served:type_name -> kvd.goclient.Served
+	21, // 27: kvd.goclient.TransactRequest.items:type_name -> kvd.goclient.BatchItem
+	5,  // 28: kvd.goclient.TransactRequest.request_id:type_name -> kvd.goclient.RequestId
+	6,  // 29: kvd.goclient.TransactResponse.served:type_name -> kvd.goclient.Served
+	19, // 30: kvd.goclient.ReadRequest.ranges:type_name -> kvd.goclient.KeyRange
+	8,  // 31: kvd.goclient.ReadResponse.values:type_name -> kvd.goclient.GetResponse
+	56, // 32: kvd.goclient.CutResponse.states:type_name -> kvd.goclient.CutResponse.State
+	19, // 33: kvd.goclient.SnapshotRequest.ranges:type_name -> kvd.goclient.KeyRange
+	2,  // 34: kvd.goclient.ScanRequest.want:type_name -> kvd.goclient.ScanRequest.Want
+	0,  // 35: kvd.goclient.ScanRequest.consistency:type_name -> kvd.goclient.Consistency
+	57, // 36: kvd.goclient.ScanResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	57, // 37: kvd.goclient.ReadPartitionResponse.entries:type_name -> kvd.goclient.ScanResponse.Entry
+	57, // 38: kvd.goclient.ReadPartsResponse.entry:type_name -> kvd.goclient.ScanResponse.Entry
+	15, // 39: kvd.goclient.ReadPartsResponse.parts:type_name -> kvd.goclient.Part
+	3,  // 40: kvd.goclient.WatchRequest.from:type_name -> kvd.goclient.WatchRequest.From
+	58, // 41: kvd.goclient.WatchResponse.events:type_name -> kvd.goclient.WatchResponse.Event
+	59, // 42: kvd.goclient.WatchResponse.times_ms:type_name -> kvd.goclient.WatchResponse.TimesMsEntry
+	60, // 43: kvd.goclient.PipelineRequest.operations:type_name -> kvd.goclient.PipelineRequest.Operation
+	61, // 44: kvd.goclient.PipelineResponse.answers:type_name -> kvd.goclient.PipelineResponse.Answer
+	1,  // 45: kvd.goclient.KeyWrite.Touch.if_end:type_name -> kvd.goclient.KeyWrite.Touch.IfEnd
+	15, // 46: kvd.goclient.KeyWrite.Edit.parts:type_name -> kvd.goclient.Part
+	15, // 47: kvd.goclient.KeyWrite.Draft.parts:type_name -> kvd.goclient.Part
+	4,  // 48: kvd.goclient.WatchResponse.Event.kind:type_name -> kvd.goclient.WatchResponse.Event.Kind
+	7,  // 49: kvd.goclient.PipelineRequest.Operation.get:type_name -> kvd.goclient.GetRequest
+	9,  // 50: kvd.goclient.PipelineRequest.Operation.put:type_name -> kvd.goclient.PutRequest
+	11, // 51: kvd.goclient.PipelineRequest.Operation.delete:type_name -> kvd.goclient.DeleteRequest
+	13, // 52: kvd.goclient.PipelineRequest.Operation.increment:type_name -> kvd.goclient.IncrementRequest
+	22, // 53: kvd.goclient.PipelineRequest.Operation.batch:type_name -> kvd.goclient.BatchRequest
+	17, // 54: kvd.goclient.PipelineRequest.Operation.write:type_name -> kvd.goclient.WriteRequest
+	36, // 55: kvd.goclient.PipelineRequest.Operation.scan:type_name -> kvd.goclient.ScanRequest
+	24, // 56: kvd.goclient.PipelineRequest.Operation.transact:type_name -> kvd.goclient.TransactRequest
+	26, // 57: kvd.goclient.PipelineRequest.Operation.read:type_name -> kvd.goclient.ReadRequest
+	28, // 58: kvd.goclient.PipelineRequest.Operation.read_events:type_name -> kvd.goclient.ReadEventsRequest
+	30, // 59: kvd.goclient.PipelineRequest.Operation.trim_events:type_name -> kvd.goclient.TrimEventsRequest
+	62, // 60: kvd.goclient.PipelineResponse.Answer.refusal:type_name -> google.rpc.Status
+	8,  // 61: kvd.goclient.PipelineResponse.Answer.get:type_name -> kvd.goclient.GetResponse
+	10, // 62: kvd.goclient.PipelineResponse.Answer.put:type_name -> kvd.goclient.PutResponse
+	12, // 63: kvd.goclient.PipelineResponse.Answer.delete:type_name -> kvd.goclient.DeleteResponse
+	14, // 64: kvd.goclient.PipelineResponse.Answer.increment:type_name -> kvd.goclient.IncrementResponse
+	23, // 65: kvd.goclient.PipelineResponse.Answer.batch:type_name -> kvd.goclient.BatchResponse
+	18, // 66: kvd.goclient.PipelineResponse.Answer.write:type_name -> kvd.goclient.WriteResponse
+	37, // 67: kvd.goclient.PipelineResponse.Answer.scan:type_name -> kvd.goclient.ScanResponse
+	25, // 68: kvd.goclient.PipelineResponse.Answer.transact:type_name -> kvd.goclient.TransactResponse
+	27, // 69: kvd.goclient.PipelineResponse.Answer.read:type_name -> kvd.goclient.ReadResponse
+	29, // 70: kvd.goclient.PipelineResponse.Answer.read_events:type_name -> kvd.goclient.ReadEventsResponse
+	31, // 71: kvd.goclient.PipelineResponse.Answer.trim_events:type_name -> kvd.goclient.TrimEventsResponse
+	7,  // 72: kvd.goclient.KV.Get:input_type -> kvd.goclient.GetRequest
+	9,  // 73: kvd.goclient.KV.Put:input_type -> kvd.goclient.PutRequest
+	11, // 74: kvd.goclient.KV.Delete:input_type -> kvd.goclient.DeleteRequest
+	13, // 75: kvd.goclient.KV.Increment:input_type -> kvd.goclient.IncrementRequest
+	22, // 76: kvd.goclient.KV.Batch:input_type -> kvd.goclient.BatchRequest
+	24, // 77: kvd.goclient.KV.Transact:input_type -> kvd.goclient.TransactRequest
+	26, // 78: kvd.goclient.KV.Read:input_type -> kvd.goclient.ReadRequest
+	44, // 79: kvd.goclient.KV.Pipeline:input_type -> kvd.goclient.PipelineRequest
+	17, // 80: kvd.goclient.KV.Write:input_type -> kvd.goclient.WriteRequest
+	36, // 81: kvd.goclient.KV.Scan:input_type -> kvd.goclient.ScanRequest
+	34, // 82: kvd.goclient.KV.Snapshot:input_type -> kvd.goclient.SnapshotRequest
+	38, // 83: kvd.goclient.KV.ReadPartition:input_type -> kvd.goclient.ReadPartitionRequest
+	40, // 84: kvd.goclient.KV.ReadParts:input_type -> kvd.goclient.ReadPartsRequest
+	32, // 85: kvd.goclient.KV.Cut:input_type -> kvd.goclient.CutRequest
+	28, // 86: kvd.goclient.KV.ReadEvents:input_type -> kvd.goclient.ReadEventsRequest
+	30, // 87: kvd.goclient.KV.TrimEvents:input_type -> kvd.goclient.TrimEventsRequest
+	42, // 88: kvd.goclient.KV.Watch:input_type -> kvd.goclient.WatchRequest
+	8,  // 89: kvd.goclient.KV.Get:output_type -> kvd.goclient.GetResponse
+	10, // 90: kvd.goclient.KV.Put:output_type -> kvd.goclient.PutResponse
+	12, // 91: kvd.goclient.KV.Delete:output_type -> kvd.goclient.DeleteResponse
+	14, // 92: kvd.goclient.KV.Increment:output_type -> kvd.goclient.IncrementResponse
+	23, // 93: kvd.goclient.KV.Batch:output_type -> kvd.goclient.BatchResponse
+	25, // 94: kvd.goclient.KV.Transact:output_type -> kvd.goclient.TransactResponse
+	27, // 95: kvd.goclient.KV.Read:output_type -> kvd.goclient.ReadResponse
+	45, // 96: kvd.goclient.KV.Pipeline:output_type -> kvd.goclient.PipelineResponse
+	18, // 97: kvd.goclient.KV.Write:output_type -> kvd.goclient.WriteResponse
+	37, // 98: kvd.goclient.KV.Scan:output_type -> kvd.goclient.ScanResponse
+	35, // 99: kvd.goclient.KV.Snapshot:output_type -> kvd.goclient.SnapshotResponse
+	39, // 100: kvd.goclient.KV.ReadPartition:output_type -> kvd.goclient.ReadPartitionResponse
+	41, // 101: kvd.goclient.KV.ReadParts:output_type -> kvd.goclient.ReadPartsResponse
+	33, // 102: kvd.goclient.KV.Cut:output_type -> kvd.goclient.CutResponse
+	29, // 103: kvd.goclient.KV.ReadEvents:output_type -> kvd.goclient.ReadEventsResponse
+	31, // 104: kvd.goclient.KV.TrimEvents:output_type -> kvd.goclient.TrimEventsResponse
+	43, // 105: kvd.goclient.KV.Watch:output_type -> kvd.goclient.WatchResponse
+	89, // [89:106] is the sub-list for method output_type
+	72, // [72:89] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_kv_proto_init() }
@@ -5225,6 +5733,7 @@ func file_kvd_goclient_kv_proto_init() {
 		(*KeyWrite_Check_)(nil),
 		(*KeyWrite_Edit_)(nil),
 		(*KeyWrite_Draft_)(nil),
+		(*KeyWrite_Append_)(nil),
 		(*KeyWrite_TtlMs)(nil),
 		(*KeyWrite_ExpiresAtMs)(nil),
 		(*KeyWrite_KeepTtl)(nil),
@@ -5243,15 +5752,16 @@ func file_kvd_goclient_kv_proto_init() {
 	}
 	file_kvd_goclient_kv_proto_msgTypes[18].OneofWrappers = []any{}
 	file_kvd_goclient_kv_proto_msgTypes[20].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[27].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[39].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[42].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[23].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[31].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[43].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[46].OneofWrappers = []any{
 		(*KeyWrite_Edit_KeepParts)(nil),
 		(*KeyWrite_Edit_Draft)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[47].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[48].OneofWrappers = []any{}
-	file_kvd_goclient_kv_proto_msgTypes[50].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[52].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[53].OneofWrappers = []any{}
+	file_kvd_goclient_kv_proto_msgTypes[55].OneofWrappers = []any{
 		(*PipelineRequest_Operation_Get)(nil),
 		(*PipelineRequest_Operation_Put)(nil),
 		(*PipelineRequest_Operation_Delete)(nil),
@@ -5261,8 +5771,10 @@ func file_kvd_goclient_kv_proto_init() {
 		(*PipelineRequest_Operation_Scan)(nil),
 		(*PipelineRequest_Operation_Transact)(nil),
 		(*PipelineRequest_Operation_Read)(nil),
+		(*PipelineRequest_Operation_ReadEvents)(nil),
+		(*PipelineRequest_Operation_TrimEvents)(nil),
 	}
-	file_kvd_goclient_kv_proto_msgTypes[51].OneofWrappers = []any{
+	file_kvd_goclient_kv_proto_msgTypes[56].OneofWrappers = []any{
 		(*PipelineResponse_Answer_Refusal)(nil),
 		(*PipelineResponse_Answer_Get)(nil),
 		(*PipelineResponse_Answer_Put)(nil),
@@ -5273,6 +5785,8 @@ func file_kvd_goclient_kv_proto_init() {
 		(*PipelineResponse_Answer_Scan)(nil),
 		(*PipelineResponse_Answer_Transact)(nil),
 		(*PipelineResponse_Answer_Read)(nil),
+		(*PipelineResponse_Answer_ReadEvents)(nil),
+		(*PipelineResponse_Answer_TrimEvents)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5280,7 +5794,7 @@ func file_kvd_goclient_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_kv_proto_rawDesc), len(file_kvd_goclient_kv_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   52,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -148,7 +148,7 @@ class Part(_message.Message):
     def __init__(self, number: _Optional[int] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class KeyWrite(_message.Message):
-    __slots__ = ("put", "delete", "increment", "touch", "check", "edit", "draft", "if_version", "if_value", "if_exists", "ttl_ms", "expires_at_ms", "keep_ttl", "ttl_if_new_ms")
+    __slots__ = ("put", "delete", "increment", "touch", "check", "edit", "draft", "append", "if_version", "if_value", "if_exists", "ttl_ms", "expires_at_ms", "keep_ttl", "ttl_if_new_ms")
     class Put(_message.Message):
         __slots__ = ("value",)
         VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -200,6 +200,11 @@ class KeyWrite(_message.Message):
         id: int
         parts: _containers.RepeatedCompositeFieldContainer[Part]
         def __init__(self, id: _Optional[int] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ...) -> None: ...
+    class Append(_message.Message):
+        __slots__ = ("values",)
+        VALUES_FIELD_NUMBER: _ClassVar[int]
+        values: _containers.RepeatedScalarFieldContainer[bytes]
+        def __init__(self, values: _Optional[_Iterable[bytes]] = ...) -> None: ...
     PUT_FIELD_NUMBER: _ClassVar[int]
     DELETE_FIELD_NUMBER: _ClassVar[int]
     INCREMENT_FIELD_NUMBER: _ClassVar[int]
@@ -207,6 +212,7 @@ class KeyWrite(_message.Message):
     CHECK_FIELD_NUMBER: _ClassVar[int]
     EDIT_FIELD_NUMBER: _ClassVar[int]
     DRAFT_FIELD_NUMBER: _ClassVar[int]
+    APPEND_FIELD_NUMBER: _ClassVar[int]
     IF_VERSION_FIELD_NUMBER: _ClassVar[int]
     IF_VALUE_FIELD_NUMBER: _ClassVar[int]
     IF_EXISTS_FIELD_NUMBER: _ClassVar[int]
@@ -221,6 +227,7 @@ class KeyWrite(_message.Message):
     check: KeyWrite.Check
     edit: KeyWrite.Edit
     draft: KeyWrite.Draft
+    append: KeyWrite.Append
     if_version: int
     if_value: bytes
     if_exists: bool
@@ -228,7 +235,7 @@ class KeyWrite(_message.Message):
     expires_at_ms: int
     keep_ttl: bool
     ttl_if_new_ms: int
-    def __init__(self, put: _Optional[_Union[KeyWrite.Put, _Mapping]] = ..., delete: _Optional[_Union[KeyWrite.Delete, _Mapping]] = ..., increment: _Optional[_Union[KeyWrite.Increment, _Mapping]] = ..., touch: _Optional[_Union[KeyWrite.Touch, _Mapping]] = ..., check: _Optional[_Union[KeyWrite.Check, _Mapping]] = ..., edit: _Optional[_Union[KeyWrite.Edit, _Mapping]] = ..., draft: _Optional[_Union[KeyWrite.Draft, _Mapping]] = ..., if_version: _Optional[int] = ..., if_value: _Optional[bytes] = ..., if_exists: _Optional[bool] = ..., ttl_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., keep_ttl: _Optional[bool] = ..., ttl_if_new_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, put: _Optional[_Union[KeyWrite.Put, _Mapping]] = ..., delete: _Optional[_Union[KeyWrite.Delete, _Mapping]] = ..., increment: _Optional[_Union[KeyWrite.Increment, _Mapping]] = ..., touch: _Optional[_Union[KeyWrite.Touch, _Mapping]] = ..., check: _Optional[_Union[KeyWrite.Check, _Mapping]] = ..., edit: _Optional[_Union[KeyWrite.Edit, _Mapping]] = ..., draft: _Optional[_Union[KeyWrite.Draft, _Mapping]] = ..., append: _Optional[_Union[KeyWrite.Append, _Mapping]] = ..., if_version: _Optional[int] = ..., if_value: _Optional[bytes] = ..., if_exists: _Optional[bool] = ..., ttl_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., keep_ttl: _Optional[bool] = ..., ttl_if_new_ms: _Optional[int] = ...) -> None: ...
 
 class WriteRequest(_message.Message):
     __slots__ = ("key", "write", "request_id")
@@ -241,18 +248,20 @@ class WriteRequest(_message.Message):
     def __init__(self, key: _Optional[bytes] = ..., write: _Optional[_Union[KeyWrite, _Mapping]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
 
 class WriteResponse(_message.Message):
-    __slots__ = ("version", "written", "actual_version", "sum", "served")
+    __slots__ = ("version", "written", "actual_version", "sum", "position", "served")
     VERSION_FIELD_NUMBER: _ClassVar[int]
     WRITTEN_FIELD_NUMBER: _ClassVar[int]
     ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
     SUM_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
     SERVED_FIELD_NUMBER: _ClassVar[int]
     version: int
     written: bool
     actual_version: int
     sum: int
+    position: int
     served: Served
-    def __init__(self, version: _Optional[int] = ..., written: _Optional[bool] = ..., actual_version: _Optional[int] = ..., sum: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+    def __init__(self, version: _Optional[int] = ..., written: _Optional[bool] = ..., actual_version: _Optional[int] = ..., sum: _Optional[int] = ..., position: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class KeyRange(_message.Message):
     __slots__ = ("prefix", "start", "end")
@@ -305,18 +314,20 @@ class BatchRequest(_message.Message):
     def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
 
 class BatchResponse(_message.Message):
-    __slots__ = ("version", "written", "actual_version", "failed_key", "served")
+    __slots__ = ("version", "written", "actual_version", "failed_key", "positions", "served")
     VERSION_FIELD_NUMBER: _ClassVar[int]
     WRITTEN_FIELD_NUMBER: _ClassVar[int]
     ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
     FAILED_KEY_FIELD_NUMBER: _ClassVar[int]
+    POSITIONS_FIELD_NUMBER: _ClassVar[int]
     SERVED_FIELD_NUMBER: _ClassVar[int]
     version: int
     written: bool
     actual_version: int
     failed_key: bytes
+    positions: _containers.RepeatedScalarFieldContainer[int]
     served: Served
-    def __init__(self, version: _Optional[int] = ..., written: _Optional[bool] = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+    def __init__(self, version: _Optional[int] = ..., written: _Optional[bool] = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., positions: _Optional[_Iterable[int]] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class TransactRequest(_message.Message):
     __slots__ = ("items", "request_id", "reservation")
@@ -329,21 +340,23 @@ class TransactRequest(_message.Message):
     def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., reservation: _Optional[bytes] = ...) -> None: ...
 
 class TransactResponse(_message.Message):
-    __slots__ = ("written", "actual_version", "failed_key", "range_failed", "served")
+    __slots__ = ("written", "actual_version", "failed_key", "range_failed", "positions", "served")
     WRITTEN_FIELD_NUMBER: _ClassVar[int]
     ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
     FAILED_KEY_FIELD_NUMBER: _ClassVar[int]
     RANGE_FAILED_FIELD_NUMBER: _ClassVar[int]
+    POSITIONS_FIELD_NUMBER: _ClassVar[int]
     SERVED_FIELD_NUMBER: _ClassVar[int]
     written: bool
     actual_version: int
     failed_key: bytes
     range_failed: bool
+    positions: _containers.RepeatedScalarFieldContainer[int]
     served: Served
-    def __init__(self, written: _Optional[bool] = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., range_failed: _Optional[bool] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+    def __init__(self, written: _Optional[bool] = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., range_failed: _Optional[bool] = ..., positions: _Optional[_Iterable[int]] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class ReadRequest(_message.Message):
-    __slots__ = ("keys", "omit_values", "reserve", "reservation", "accepts_parts", "accepts_pieces", "snapshot")
+    __slots__ = ("keys", "omit_values", "reserve", "reservation", "accepts_parts", "accepts_pieces", "snapshot", "ranges", "excludes_writers")
     KEYS_FIELD_NUMBER: _ClassVar[int]
     OMIT_VALUES_FIELD_NUMBER: _ClassVar[int]
     RESERVE_FIELD_NUMBER: _ClassVar[int]
@@ -351,6 +364,8 @@ class ReadRequest(_message.Message):
     ACCEPTS_PARTS_FIELD_NUMBER: _ClassVar[int]
     ACCEPTS_PIECES_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
+    RANGES_FIELD_NUMBER: _ClassVar[int]
+    EXCLUDES_WRITERS_FIELD_NUMBER: _ClassVar[int]
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     omit_values: bool
     reserve: bool
@@ -358,7 +373,9 @@ class ReadRequest(_message.Message):
     accepts_parts: bool
     accepts_pieces: bool
     snapshot: bytes
-    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: _Optional[bool] = ..., reserve: _Optional[bool] = ..., reservation: _Optional[bytes] = ..., accepts_parts: _Optional[bool] = ..., accepts_pieces: _Optional[bool] = ..., snapshot: _Optional[bytes] = ...) -> None: ...
+    ranges: _containers.RepeatedCompositeFieldContainer[KeyRange]
+    excludes_writers: bool
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: _Optional[bool] = ..., reserve: _Optional[bool] = ..., reservation: _Optional[bytes] = ..., accepts_parts: _Optional[bool] = ..., accepts_pieces: _Optional[bool] = ..., snapshot: _Optional[bytes] = ..., ranges: _Optional[_Iterable[_Union[KeyRange, _Mapping]]] = ..., excludes_writers: _Optional[bool] = ...) -> None: ...
 
 class ReadResponse(_message.Message):
     __slots__ = ("values", "reservation", "contended", "snapshot")
@@ -371,6 +388,45 @@ class ReadResponse(_message.Message):
     contended: bool
     snapshot: bytes
     def __init__(self, values: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ..., reservation: _Optional[bytes] = ..., contended: _Optional[bool] = ..., snapshot: _Optional[bytes] = ...) -> None: ...
+
+class ReadEventsRequest(_message.Message):
+    __slots__ = ("log", "after", "limit", "max_bytes")
+    LOG_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    log: bytes
+    after: int
+    limit: int
+    max_bytes: int
+    def __init__(self, log: _Optional[bytes] = ..., after: _Optional[int] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ...) -> None: ...
+
+class ReadEventsResponse(_message.Message):
+    __slots__ = ("values", "first", "last")
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    FIRST_FIELD_NUMBER: _ClassVar[int]
+    LAST_FIELD_NUMBER: _ClassVar[int]
+    values: _containers.RepeatedScalarFieldContainer[bytes]
+    first: int
+    last: int
+    def __init__(self, values: _Optional[_Iterable[bytes]] = ..., first: _Optional[int] = ..., last: _Optional[int] = ...) -> None: ...
+
+class TrimEventsRequest(_message.Message):
+    __slots__ = ("log", "through")
+    LOG_FIELD_NUMBER: _ClassVar[int]
+    THROUGH_FIELD_NUMBER: _ClassVar[int]
+    FROM_FIELD_NUMBER: _ClassVar[int]
+    log: bytes
+    through: int
+    def __init__(self, log: _Optional[bytes] = ..., through: _Optional[int] = ..., **kwargs) -> None: ...
+
+class TrimEventsResponse(_message.Message):
+    __slots__ = ("deleted", "next")
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    deleted: int
+    next: int
+    def __init__(self, deleted: _Optional[int] = ..., next: _Optional[int] = ...) -> None: ...
 
 class CutRequest(_message.Message):
     __slots__ = ()
@@ -553,7 +609,7 @@ class ReadPartsResponse(_message.Message):
     def __init__(self, entry: _Optional[_Union[ScanResponse.Entry, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., is_difference: _Optional[bool] = ..., total_parts: _Optional[int] = ..., total_bytes: _Optional[int] = ..., next: _Optional[bytes] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ("prefix", "resume", "key", "omit_values", "progress_ms", "strict", "accepts_parts", "atomic", "interval_ms", "snapshot_for_parts")
+    __slots__ = ("prefix", "resume", "key", "omit_values", "progress_ms", "strict", "accepts_parts", "atomic", "interval_ms", "snapshot_for_parts", "with_events")
     class From(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         FROM_UNSPECIFIED: _ClassVar[WatchRequest.From]
@@ -573,6 +629,7 @@ class WatchRequest(_message.Message):
     ATOMIC_FIELD_NUMBER: _ClassVar[int]
     INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOT_FOR_PARTS_FIELD_NUMBER: _ClassVar[int]
+    WITH_EVENTS_FIELD_NUMBER: _ClassVar[int]
     prefix: bytes
     resume: bytes
     key: bytes
@@ -583,7 +640,8 @@ class WatchRequest(_message.Message):
     atomic: bool
     interval_ms: int
     snapshot_for_parts: bool
-    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: _Optional[bool] = ..., progress_ms: _Optional[int] = ..., strict: _Optional[bool] = ..., accepts_parts: _Optional[bool] = ..., atomic: _Optional[bool] = ..., interval_ms: _Optional[int] = ..., snapshot_for_parts: _Optional[bool] = ..., **kwargs) -> None: ...
+    with_events: bool
+    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: _Optional[bool] = ..., progress_ms: _Optional[int] = ..., strict: _Optional[bool] = ..., accepts_parts: _Optional[bool] = ..., atomic: _Optional[bool] = ..., interval_ms: _Optional[int] = ..., snapshot_for_parts: _Optional[bool] = ..., with_events: _Optional[bool] = ..., **kwargs) -> None: ...
 
 class WatchResponse(_message.Message):
     __slots__ = ("events", "more", "resume", "caught_up", "as_of_ms", "cluster_id", "strict", "atomic", "times_ms", "snapshot")
@@ -654,7 +712,7 @@ class WatchResponse(_message.Message):
 class PipelineRequest(_message.Message):
     __slots__ = ("operations",)
     class Operation(_message.Message):
-        __slots__ = ("tag", "timeout_ms", "get", "put", "delete", "increment", "batch", "write", "scan", "transact", "read")
+        __slots__ = ("tag", "timeout_ms", "get", "put", "delete", "increment", "batch", "write", "scan", "transact", "read", "read_events", "trim_events")
         TAG_FIELD_NUMBER: _ClassVar[int]
         TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
         GET_FIELD_NUMBER: _ClassVar[int]
@@ -666,6 +724,8 @@ class PipelineRequest(_message.Message):
         SCAN_FIELD_NUMBER: _ClassVar[int]
         TRANSACT_FIELD_NUMBER: _ClassVar[int]
         READ_FIELD_NUMBER: _ClassVar[int]
+        READ_EVENTS_FIELD_NUMBER: _ClassVar[int]
+        TRIM_EVENTS_FIELD_NUMBER: _ClassVar[int]
         tag: int
         timeout_ms: int
         get: GetRequest
@@ -677,7 +737,9 @@ class PipelineRequest(_message.Message):
         scan: ScanRequest
         transact: TransactRequest
         read: ReadRequest
-        def __init__(self, tag: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[PutRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., increment: _Optional[_Union[IncrementRequest, _Mapping]] = ..., batch: _Optional[_Union[BatchRequest, _Mapping]] = ..., write: _Optional[_Union[WriteRequest, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., transact: _Optional[_Union[TransactRequest, _Mapping]] = ..., read: _Optional[_Union[ReadRequest, _Mapping]] = ...) -> None: ...
+        read_events: ReadEventsRequest
+        trim_events: TrimEventsRequest
+        def __init__(self, tag: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[PutRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., increment: _Optional[_Union[IncrementRequest, _Mapping]] = ..., batch: _Optional[_Union[BatchRequest, _Mapping]] = ..., write: _Optional[_Union[WriteRequest, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., transact: _Optional[_Union[TransactRequest, _Mapping]] = ..., read: _Optional[_Union[ReadRequest, _Mapping]] = ..., read_events: _Optional[_Union[ReadEventsRequest, _Mapping]] = ..., trim_events: _Optional[_Union[TrimEventsRequest, _Mapping]] = ...) -> None: ...
     OPERATIONS_FIELD_NUMBER: _ClassVar[int]
     operations: _containers.RepeatedCompositeFieldContainer[PipelineRequest.Operation]
     def __init__(self, operations: _Optional[_Iterable[_Union[PipelineRequest.Operation, _Mapping]]] = ...) -> None: ...
@@ -685,7 +747,7 @@ class PipelineRequest(_message.Message):
 class PipelineResponse(_message.Message):
     __slots__ = ("answers",)
     class Answer(_message.Message):
-        __slots__ = ("tag", "refusal", "get", "put", "delete", "increment", "batch", "write", "scan", "transact", "read")
+        __slots__ = ("tag", "refusal", "get", "put", "delete", "increment", "batch", "write", "scan", "transact", "read", "read_events", "trim_events")
         TAG_FIELD_NUMBER: _ClassVar[int]
         REFUSAL_FIELD_NUMBER: _ClassVar[int]
         GET_FIELD_NUMBER: _ClassVar[int]
@@ -697,6 +759,8 @@ class PipelineResponse(_message.Message):
         SCAN_FIELD_NUMBER: _ClassVar[int]
         TRANSACT_FIELD_NUMBER: _ClassVar[int]
         READ_FIELD_NUMBER: _ClassVar[int]
+        READ_EVENTS_FIELD_NUMBER: _ClassVar[int]
+        TRIM_EVENTS_FIELD_NUMBER: _ClassVar[int]
         tag: int
         refusal: _status_pb2.Status
         get: GetResponse
@@ -708,7 +772,9 @@ class PipelineResponse(_message.Message):
         scan: ScanResponse
         transact: TransactResponse
         read: ReadResponse
-        def __init__(self, tag: _Optional[int] = ..., refusal: _Optional[_Union[_status_pb2.Status, _Mapping]] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., put: _Optional[_Union[PutResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteResponse, _Mapping]] = ..., increment: _Optional[_Union[IncrementResponse, _Mapping]] = ..., batch: _Optional[_Union[BatchResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., transact: _Optional[_Union[TransactResponse, _Mapping]] = ..., read: _Optional[_Union[ReadResponse, _Mapping]] = ...) -> None: ...
+        read_events: ReadEventsResponse
+        trim_events: TrimEventsResponse
+        def __init__(self, tag: _Optional[int] = ..., refusal: _Optional[_Union[_status_pb2.Status, _Mapping]] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., put: _Optional[_Union[PutResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteResponse, _Mapping]] = ..., increment: _Optional[_Union[IncrementResponse, _Mapping]] = ..., batch: _Optional[_Union[BatchResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., transact: _Optional[_Union[TransactResponse, _Mapping]] = ..., read: _Optional[_Union[ReadResponse, _Mapping]] = ..., read_events: _Optional[_Union[ReadEventsResponse, _Mapping]] = ..., trim_events: _Optional[_Union[TrimEventsResponse, _Mapping]] = ...) -> None: ...
     ANSWERS_FIELD_NUMBER: _ClassVar[int]
     answers: _containers.RepeatedCompositeFieldContainer[PipelineResponse.Answer]
     def __init__(self, answers: _Optional[_Iterable[_Union[PipelineResponse.Answer, _Mapping]]] = ...) -> None: ...

@@ -95,6 +95,7 @@ export interface KeyWrite {
   check?: KeyWrite_Check | undefined;
   edit?: KeyWrite_Edit | undefined;
   draft?: KeyWrite_Draft | undefined;
+  append?: KeyWrite_Append | undefined;
   ifVersion?: bigint | undefined;
   ifValue?: Buffer | undefined;
   ifExists?: boolean | undefined;
@@ -142,6 +143,10 @@ export interface KeyWrite_Draft {
   parts: Part[];
 }
 
+export interface KeyWrite_Append {
+  values: Buffer[];
+}
+
 export interface WriteRequest {
   key: Buffer;
   write?: KeyWrite | undefined;
@@ -153,6 +158,7 @@ export interface WriteResponse {
   written: boolean;
   actualVersion?: bigint | undefined;
   sum?: bigint | undefined;
+  position: bigint;
   served?: Served | undefined;
 }
 
@@ -193,6 +199,7 @@ export interface BatchResponse {
   written: boolean;
   actualVersion?: bigint | undefined;
   failedKey: Buffer;
+  positions: bigint[];
   served?: Served | undefined;
 }
 
@@ -207,6 +214,7 @@ export interface TransactResponse {
   actualVersion?: bigint | undefined;
   failedKey: Buffer;
   rangeFailed: boolean;
+  positions: bigint[];
   served?: Served | undefined;
 }
 
@@ -218,6 +226,8 @@ export interface ReadRequest {
   acceptsParts: boolean;
   acceptsPieces: boolean;
   snapshot: Buffer;
+  ranges: KeyRange[];
+  excludesWriters: boolean;
 }
 
 export interface ReadResponse {
@@ -225,6 +235,30 @@ export interface ReadResponse {
   reservation: Buffer;
   contended: boolean;
   snapshot: Buffer;
+}
+
+export interface ReadEventsRequest {
+  log: Buffer;
+  after?: bigint | undefined;
+  limit: number;
+  maxBytes: number;
+}
+
+export interface ReadEventsResponse {
+  values: Buffer[];
+  first: bigint;
+  last: bigint;
+}
+
+export interface TrimEventsRequest {
+  log: Buffer;
+  through: bigint;
+  from: bigint;
+}
+
+export interface TrimEventsResponse {
+  deleted: bigint;
+  next: bigint;
 }
 
 export interface CutRequest {
@@ -344,6 +378,7 @@ export interface WatchRequest {
   atomic: boolean;
   intervalMs: number;
   snapshotForParts: boolean;
+  withEvents: boolean;
 }
 
 export enum WatchRequest_From {
@@ -407,6 +442,8 @@ export interface PipelineRequest_Operation {
   scan?: ScanRequest | undefined;
   transact?: TransactRequest | undefined;
   read?: ReadRequest | undefined;
+  readEvents?: ReadEventsRequest | undefined;
+  trimEvents?: TrimEventsRequest | undefined;
 }
 
 export interface PipelineResponse {
@@ -425,6 +462,8 @@ export interface PipelineResponse_Answer {
   scan?: ScanResponse | undefined;
   transact?: TransactResponse | undefined;
   read?: ReadResponse | undefined;
+  readEvents?: ReadEventsResponse | undefined;
+  trimEvents?: TrimEventsResponse | undefined;
 }
 
 function createBaseRequestId(): RequestId {
@@ -1357,6 +1396,7 @@ function createBaseKeyWrite(): KeyWrite {
     check: undefined,
     edit: undefined,
     draft: undefined,
+    append: undefined,
     ifVersion: undefined,
     ifValue: undefined,
     ifExists: undefined,
@@ -1389,6 +1429,9 @@ export const KeyWrite: MessageFns<KeyWrite> = {
     }
     if (message.draft !== undefined) {
       KeyWrite_Draft.encode(message.draft, writer.uint32(114).fork()).join();
+    }
+    if (message.append !== undefined) {
+      KeyWrite_Append.encode(message.append, writer.uint32(122).fork()).join();
     }
     if (message.ifVersion !== undefined) {
       if (BigInt.asUintN(64, message.ifVersion) !== message.ifVersion) {
@@ -1493,6 +1536,14 @@ export const KeyWrite: MessageFns<KeyWrite> = {
             }
 
             message.draft = KeyWrite_Draft.decode(reader, reader.uint32());
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.append = KeyWrite_Append.decode(reader, reader.uint32());
             continue;
           }
           case 6: {
@@ -1917,6 +1968,52 @@ export const KeyWrite_Draft: MessageFns<KeyWrite_Draft> = {
   },
 };
 
+function createBaseKeyWrite_Append(): KeyWrite_Append {
+  return { values: [] };
+}
+
+export const KeyWrite_Append: MessageFns<KeyWrite_Append> = {
+  encode(message: KeyWrite_Append, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.values) {
+      writer.uint32(10).bytes(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeyWrite_Append {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeyWrite_Append();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.values.push(Buffer.from(reader.bytes()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseWriteRequest(): WriteRequest {
   return { key: Buffer.alloc(0), write: undefined, requestId: undefined };
 }
@@ -1986,7 +2083,7 @@ export const WriteRequest: MessageFns<WriteRequest> = {
 };
 
 function createBaseWriteResponse(): WriteResponse {
-  return { version: 0n, written: false, actualVersion: undefined, sum: undefined, served: undefined };
+  return { version: 0n, written: false, actualVersion: undefined, sum: undefined, position: 0n, served: undefined };
 }
 
 export const WriteResponse: MessageFns<WriteResponse> = {
@@ -2011,6 +2108,12 @@ export const WriteResponse: MessageFns<WriteResponse> = {
         throw new globalThis.Error("value provided for field message.sum of type sint64 too large");
       }
       writer.uint32(32).sint64(message.sum);
+    }
+    if (message.position !== 0n) {
+      if (BigInt.asUintN(64, message.position) !== message.position) {
+        throw new globalThis.Error("value provided for field message.position of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.position);
     }
     if (message.served !== undefined) {
       Served.encode(message.served, writer.uint32(122).fork()).join();
@@ -2061,6 +2164,14 @@ export const WriteResponse: MessageFns<WriteResponse> = {
             }
 
             message.sum = reader.sint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.position = reader.uint64() as bigint;
             continue;
           }
           case 15: {
@@ -2459,7 +2570,14 @@ export const BatchRequest: MessageFns<BatchRequest> = {
 };
 
 function createBaseBatchResponse(): BatchResponse {
-  return { version: 0n, written: false, actualVersion: undefined, failedKey: Buffer.alloc(0), served: undefined };
+  return {
+    version: 0n,
+    written: false,
+    actualVersion: undefined,
+    failedKey: Buffer.alloc(0),
+    positions: [],
+    served: undefined,
+  };
 }
 
 export const BatchResponse: MessageFns<BatchResponse> = {
@@ -2481,6 +2599,16 @@ export const BatchResponse: MessageFns<BatchResponse> = {
     }
     if (message.failedKey.length !== 0) {
       writer.uint32(34).bytes(message.failedKey);
+    }
+    if (message.positions.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.positions) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field positions of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
     }
     if (message.served !== undefined) {
       Served.encode(message.served, writer.uint32(122).fork()).join();
@@ -2532,6 +2660,24 @@ export const BatchResponse: MessageFns<BatchResponse> = {
 
             message.failedKey = Buffer.from(reader.bytes());
             continue;
+          }
+          case 5: {
+            if (tag === 40) {
+              message.positions.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.positions.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
           }
           case 15: {
             if (tag !== 122) {
@@ -2628,6 +2774,7 @@ function createBaseTransactResponse(): TransactResponse {
     actualVersion: undefined,
     failedKey: Buffer.alloc(0),
     rangeFailed: false,
+    positions: [],
     served: undefined,
   };
 }
@@ -2648,6 +2795,16 @@ export const TransactResponse: MessageFns<TransactResponse> = {
     }
     if (message.rangeFailed !== false) {
       writer.uint32(40).bool(message.rangeFailed);
+    }
+    if (message.positions.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.positions) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field positions of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
     }
     if (message.served !== undefined) {
       Served.encode(message.served, writer.uint32(122).fork()).join();
@@ -2700,6 +2857,24 @@ export const TransactResponse: MessageFns<TransactResponse> = {
             message.rangeFailed = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag === 48) {
+              message.positions.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.positions.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
           case 15: {
             if (tag !== 122) {
               break;
@@ -2730,6 +2905,8 @@ function createBaseReadRequest(): ReadRequest {
     acceptsParts: false,
     acceptsPieces: false,
     snapshot: Buffer.alloc(0),
+    ranges: [],
+    excludesWriters: false,
   };
 }
 
@@ -2755,6 +2932,12 @@ export const ReadRequest: MessageFns<ReadRequest> = {
     }
     if (message.snapshot.length !== 0) {
       writer.uint32(58).bytes(message.snapshot);
+    }
+    for (const v of message.ranges) {
+      KeyRange.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.excludesWriters !== false) {
+      writer.uint32(72).bool(message.excludesWriters);
     }
     return writer;
   },
@@ -2826,6 +3009,22 @@ export const ReadRequest: MessageFns<ReadRequest> = {
             }
 
             message.snapshot = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.ranges.push(KeyRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.excludesWriters = reader.bool();
             continue;
           }
         }
@@ -2905,6 +3104,299 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             }
 
             message.snapshot = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadEventsRequest(): ReadEventsRequest {
+  return { log: Buffer.alloc(0), after: undefined, limit: 0, maxBytes: 0 };
+}
+
+export const ReadEventsRequest: MessageFns<ReadEventsRequest> = {
+  encode(message: ReadEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.log.length !== 0) {
+      writer.uint32(10).bytes(message.log);
+    }
+    if (message.after !== undefined) {
+      if (BigInt.asUintN(64, message.after) !== message.after) {
+        throw new globalThis.Error("value provided for field message.after of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.after);
+    }
+    if (message.limit !== 0) {
+      writer.uint32(24).uint32(message.limit);
+    }
+    if (message.maxBytes !== 0) {
+      writer.uint32(32).uint32(message.maxBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadEventsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.log = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.after = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.limit = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.maxBytes = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadEventsResponse(): ReadEventsResponse {
+  return { values: [], first: 0n, last: 0n };
+}
+
+export const ReadEventsResponse: MessageFns<ReadEventsResponse> = {
+  encode(message: ReadEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.values) {
+      writer.uint32(10).bytes(v!);
+    }
+    if (message.first !== 0n) {
+      if (BigInt.asUintN(64, message.first) !== message.first) {
+        throw new globalThis.Error("value provided for field message.first of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.first);
+    }
+    if (message.last !== 0n) {
+      if (BigInt.asUintN(64, message.last) !== message.last) {
+        throw new globalThis.Error("value provided for field message.last of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.last);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadEventsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadEventsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.values.push(Buffer.from(reader.bytes()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.first = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.last = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTrimEventsRequest(): TrimEventsRequest {
+  return { log: Buffer.alloc(0), through: 0n, from: 0n };
+}
+
+export const TrimEventsRequest: MessageFns<TrimEventsRequest> = {
+  encode(message: TrimEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.log.length !== 0) {
+      writer.uint32(10).bytes(message.log);
+    }
+    if (message.through !== 0n) {
+      if (BigInt.asUintN(64, message.through) !== message.through) {
+        throw new globalThis.Error("value provided for field message.through of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.through);
+    }
+    if (message.from !== 0n) {
+      if (BigInt.asUintN(64, message.from) !== message.from) {
+        throw new globalThis.Error("value provided for field message.from of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.from);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrimEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrimEventsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.log = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.through = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.from = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTrimEventsResponse(): TrimEventsResponse {
+  return { deleted: 0n, next: 0n };
+}
+
+export const TrimEventsResponse: MessageFns<TrimEventsResponse> = {
+  encode(message: TrimEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.deleted !== 0n) {
+      if (BigInt.asUintN(64, message.deleted) !== message.deleted) {
+        throw new globalThis.Error("value provided for field message.deleted of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.deleted);
+    }
+    if (message.next !== 0n) {
+      if (BigInt.asUintN(64, message.next) !== message.next) {
+        throw new globalThis.Error("value provided for field message.next of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.next);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrimEventsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrimEventsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.deleted = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.next = reader.uint64() as bigint;
             continue;
           }
         }
@@ -4106,6 +4598,7 @@ function createBaseWatchRequest(): WatchRequest {
     atomic: false,
     intervalMs: 0,
     snapshotForParts: false,
+    withEvents: false,
   };
 }
 
@@ -4143,6 +4636,9 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     }
     if (message.snapshotForParts !== false) {
       writer.uint32(88).bool(message.snapshotForParts);
+    }
+    if (message.withEvents !== false) {
+      writer.uint32(96).bool(message.withEvents);
     }
     return writer;
   },
@@ -4246,6 +4742,14 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             }
 
             message.snapshotForParts = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.withEvents = reader.bool();
             continue;
           }
         }
@@ -4704,6 +5208,8 @@ function createBasePipelineRequest_Operation(): PipelineRequest_Operation {
     scan: undefined,
     transact: undefined,
     read: undefined,
+    readEvents: undefined,
+    trimEvents: undefined,
   };
 }
 
@@ -4744,6 +5250,12 @@ export const PipelineRequest_Operation: MessageFns<PipelineRequest_Operation> = 
     }
     if (message.read !== undefined) {
       ReadRequest.encode(message.read, writer.uint32(90).fork()).join();
+    }
+    if (message.readEvents !== undefined) {
+      ReadEventsRequest.encode(message.readEvents, writer.uint32(98).fork()).join();
+    }
+    if (message.trimEvents !== undefined) {
+      TrimEventsRequest.encode(message.trimEvents, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -4849,6 +5361,22 @@ export const PipelineRequest_Operation: MessageFns<PipelineRequest_Operation> = 
             message.read = ReadRequest.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.readEvents = ReadEventsRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.trimEvents = TrimEventsRequest.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4921,6 +5449,8 @@ function createBasePipelineResponse_Answer(): PipelineResponse_Answer {
     scan: undefined,
     transact: undefined,
     read: undefined,
+    readEvents: undefined,
+    trimEvents: undefined,
   };
 }
 
@@ -4961,6 +5491,12 @@ export const PipelineResponse_Answer: MessageFns<PipelineResponse_Answer> = {
     }
     if (message.read !== undefined) {
       ReadResponse.encode(message.read, writer.uint32(90).fork()).join();
+    }
+    if (message.readEvents !== undefined) {
+      ReadEventsResponse.encode(message.readEvents, writer.uint32(98).fork()).join();
+    }
+    if (message.trimEvents !== undefined) {
+      TrimEventsResponse.encode(message.trimEvents, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -5064,6 +5600,22 @@ export const PipelineResponse_Answer: MessageFns<PipelineResponse_Answer> = {
             }
 
             message.read = ReadResponse.decode(reader, reader.uint32());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.readEvents = ReadEventsResponse.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.trimEvents = TrimEventsResponse.decode(reader, reader.uint32());
             continue;
           }
         }
