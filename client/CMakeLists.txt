@@ -1,12 +1,14 @@
 kvd_module(client EXCEPTIONS
   SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
-          api/lock_keeper.cc api/mirror.cc api/mirror_table.cc api/operations.cc api/page_fetcher.cc
+          api/lock_keeper.cc api/operations.cc api/page_fetcher.cc
           api/partition_reader.cc api/parts.cc api/pipeline.cc api/request_id.cc api/scan.cc
-          api/lock_acquisition.cc api/reservation.cc api/transact.cc api/transaction.cc
-          api/transaction_run.cc api/wait_ready.cc api/watch.cc
-          api/scanned_ranges.cc api/session.cc api/session_partition.cc api/snapshot.cc
+          api/lock_acquisition.cc api/wait_ready.cc api/watch.cc
+          api/session.cc api/session_partition.cc api/snapshot.cc
           api/atomic_read.cc api/ordered_scan.cc api/owned_snapshot.cc api/prefix_deletion.cc
           api/range_reader.cc api/range_walk.cc
+          mirror/mirror.cc mirror/mirror_table.cc
+          transactions/reservation.cc transactions/scanned_ranges.cc transactions/transact.cc
+          transactions/transaction.cc transactions/transaction_run.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc

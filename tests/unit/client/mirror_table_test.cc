@@ -1,4 +1,4 @@
-#include "client/api/mirror_table.h"
+#include "client/mirror/mirror_table.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

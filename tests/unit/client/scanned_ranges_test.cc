@@ -1,4 +1,4 @@
-#include "client/api/scanned_ranges.h"
+#include "client/transactions/scanned_ranges.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -8,10 +8,10 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "client/api/boot_time.h"
-#include "client/api/mirror_table.h"
 #include "client/codec/decode.h"
 #include "client/engine/core.h"
 #include "client/engine/warning.h"
+#include "client/mirror/mirror_table.h"
 #include "client/net/fork.h"
 #include "client/watch.h"
 

@@ -1,4 +1,4 @@
-#include "client/api/scanned_ranges.h"
+#include "client/transactions/scanned_ranges.h"
 
 #include <fmt/format.h>
 

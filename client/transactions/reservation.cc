@@ -1,4 +1,4 @@
-#include "client/api/reservation.h"
+#include "client/transactions/reservation.h"
 
 #include <chrono>
 #include <utility>

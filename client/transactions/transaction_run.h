@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "client/api/reservation.h"
-#include "client/api/scanned_ranges.h"
 #include "client/api/time_limit.h"
 #include "client/codec/op.h"
 #include "client/transaction.h"
+#include "client/transactions/reservation.h"
+#include "client/transactions/scanned_ranges.h"
 
 namespace kvd::client {
 

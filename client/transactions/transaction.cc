@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "client/api/transaction_run.h"
 #include "client/codec/own_errors.h"
 #include "client/lock.h"
+#include "client/transactions/transaction_run.h"
 
 namespace kvd::client {
 

@@ -1,4 +1,4 @@
-#include "client/api/transaction_run.h"
+#include "client/transactions/transaction_run.h"
 
 #include <fmt/format.h>
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <thread>
 
-#include "client/api/transaction_run.h"
 #include "client/codec/own_errors.h"
 #include "client/engine/core.h"
+#include "client/transactions/transaction_run.h"
 #include "common/bytes.h"
 #include "common/random.h"
 
