@@ -44,6 +44,9 @@ enum class Feature : uint32_t {
   kAtomicPages = 11,     // All nodes can prove that their part of a page has not changed.
   kWatchSnapshots = 11,  // All owners can serve the poll of a watch from a snapshot.
   kWholeUpdates = 11,    // A standby stores whether its copy is in the middle of an update.
+  kEventLogs = 11,       // A write may append to an event log.
+  kValueStamps = 11,     // A range check may compare the keys that expire by their values.
+  kReservedRanges = 11,  // A reservation may keep the writers of a range waiting.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -109,12 +109,13 @@ void AuditLog::Deletions::Add(const Deletions& others) {
   last_at = std::max(last_at, others.last_at);
 }
 
-void AuditLog::CountDeletion(const Origin& origin, std::string_view key, Instant now) {
+void AuditLog::CountDeletion(const Origin& origin, std::string_view key, Instant now,
+                             uint64_t keys) {
   constexpr size_t kLongestPrefix = 256;
   Stripe& stripe = stripes_[NumberOfThisThread() % stripes_.size()];
   const absl::MutexLock lock(&stripe.mu);
   Deletions& sum = stripe.deletions[Hash64(origin.identity) ^ Hash64(origin.host)];
-  if (sum.keys++ == 0) {
+  if (std::exchange(sum.keys, sum.keys + keys) == 0) {
     sum.line = AuditLine(origin, "delete many keys");
     sum.prefix = key.substr(0, kLongestPrefix);
     sum.first_at = now;

@@ -41,7 +41,8 @@ class AuditLog {
   // they cannot push others out of the log.
   void WriteSparingly(LogLine line, std::string_view outcome);
 
-  void CountDeletion(const Origin& origin, std::string_view key, Instant now);
+  // If there are several keys, `key` is their common prefix.
+  void CountDeletion(const Origin& origin, std::string_view key, Instant now, uint64_t keys = 1);
 
   // Writes the lines of deletions that have ended or have lasted a minute. Call it once a second.
   void Tick(Instant now) ABSL_LOCKS_EXCLUDED(mu_);

@@ -1,10 +1,12 @@
 #include "server/gateway/authorizer.h"
 
 #include <array>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include "common/event_log.h"
 #include "server/security/policy_change.h"
 #include "server/security/policy_record.h"
 
@@ -79,6 +81,16 @@ AccessRequest AccessFor(std::string_view verb, const node::KeyWrite& write) {
   return {verb, kNeedsWrite, write.key};
 }
 
+// An event log is its counter and the keys of all its possible events.
+template <typename WhyNot>
+std::optional<Refusal> CheckLogAccess(std::string_view what,
+                                      std::span<const config::Permission> needs,
+                                      std::string_view log, const WhyNot& why_not) {
+  if (auto refusal = why_not({what, needs, log})) return refusal;
+  const KeyRange events = EventRange(log);
+  return why_not({.what = what, .needs = needs, .range = &events});
+}
+
 // Calls `why_not` for each access that the operation needs, and returns the first refusal.
 template <typename WhyNot>
 std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNot& why_not) {
@@ -99,6 +111,16 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
       if (!read->reserves) continue;
       if (auto refusal = why_not({"reserve", kNeedsWrite, key})) return refusal;
     }
+    for (const node::RangeCheck& each : read->ranges) {
+      const AccessRequest access{.what = "reserve", .needs = kNeedsWrite, .range = &each.range};
+      if (auto refusal = read->reserves ? why_not(access) : std::nullopt) return refusal;
+    }
+  }
+  if (const auto* read = std::get_if<node::EventLogRead>(&operation)) {
+    return CheckLogAccess("read the events of", kNeedsRead, read->log, why_not);
+  }
+  if (const auto* trim = std::get_if<node::EventLogTrim>(&operation)) {
+    return CheckLogAccess("trim", kNeedsReadAndWrite, trim->log, why_not);
   }
   if (std::holds_alternative<node::Cut>(operation)) {
     const KeyRange all_keys;
@@ -112,7 +134,10 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   const bool has_items = kind == node::Kind::kBatch || kind == node::Kind::kTransact;
   const std::string_view verb = NameOf(has_items ? node::Kind::kWrite : kind);
   for (const node::KeyWrite& write : WritesOf(operation)) {
-    if (auto refusal = why_not(AccessFor(verb, write))) return refusal;
+    auto refusal = write.is_append()
+                       ? CheckLogAccess("append to", kNeedsReadAndWrite, write.key, why_not)
+                       : why_not(AccessFor(verb, write));
+    if (refusal) return refusal;
   }
   return std::nullopt;
 }
@@ -177,6 +202,9 @@ std::optional<Refusal> Authorizer::Authorize(const security::Identity& caller,
   if (auto* command = std::get_if<node::Command>(&operation)) {
     command->access_revision = current->revision();
     if (command->id) command->purpose.who = security::DigestOf(caller);
+  }
+  if (auto* trim = std::get_if<node::EventLogTrim>(&operation)) {
+    trim->access_revision = current->revision();
   }
   auto* admin = std::get_if<node::Administer>(&operation);
   if (admin == nullptr) return std::nullopt;

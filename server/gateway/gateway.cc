@@ -285,6 +285,7 @@ void Gateway::Answer(std::vector<node::CallAnswer> answers) {
     Call* call = CallOf(one.first);
     ResponseBudget::Share share = TakeShare(*call, one.second);
     const auto* refusal = std::get_if<Refusal>(&one.second.result);
+    if (call->notes_ != nullptr) recorder_.OnResult(*call->notes_, one.second.result, now);
     End(*call, refusal == nullptr ? std::nullopt : std::optional(refusal->reason), share.bytes(),
         now);
     if (call->turn_.account != nullptr) turns.push_back(call->turn_);

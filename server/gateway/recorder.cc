@@ -53,7 +53,19 @@ std::unique_ptr<Recorder::Notes> Recorder::Begin(const Origin& origin,
       audit_.CountDeletion(origin, write.key, now);
     }
   }
-  return TakeNotes(origin, operation);
+  auto notes = TakeNotes(origin, operation);
+  if (const auto* trim = std::get_if<node::EventLogTrim>(&operation)) {
+    if (notes == nullptr) notes = std::make_unique<Notes>();
+    notes->trim = {std::string(origin.identity), std::string(origin.host), trim->log + "/"};
+  }
+  return notes;
+}
+
+void Recorder::OnResult(const Notes& notes, const node::Result& result, Instant now) {
+  const auto* trimmed = std::get_if<node::EventLogTrimmed>(&result);
+  if (!notes.trim || trimmed == nullptr || trimmed->deleted == 0) return;
+  const auto& [identity, host, prefix] = *notes.trim;
+  audit_.CountDeletion({identity, host}, prefix, now, trimmed->deleted);
 }
 
 void Recorder::End(Notes notes, std::optional<Reason> refused, uint64_t answer_bytes) {

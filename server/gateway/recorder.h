@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/clock.h"
@@ -19,10 +20,17 @@ namespace kvd::gateway {
 
 class Recorder {
  public:
+  // Only the answer to a trim says how many keys it has deleted.
+  struct Trim {
+    std::string identity;
+    std::string host;
+    std::string prefix;
+  };
   struct Notes {
     std::vector<SampledAccess> sampled;
     size_t keys = 1;  // Of the operation. They share the bytes of its answer.
     std::optional<LogLine> audit;
+    std::optional<Trim> trim;
   };
 
   Recorder(ActivitySampler& activity, AuditLog& audit) : activity_(activity), audit_(audit) {}
@@ -30,6 +38,7 @@ class Recorder {
   // For an admitted operation. nullptr: it needs no End().
   [[nodiscard]] std::unique_ptr<Notes> Begin(const Origin& origin, const node::Operation& operation,
                                              Instant now);
+  void OnResult(const Notes& notes, const node::Result& result, Instant now);  // Before End().
   void End(Notes notes, std::optional<Reason> refused, uint64_t answer_bytes);
 
   // For an operation that was not admitted.

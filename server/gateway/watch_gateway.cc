@@ -3,6 +3,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/event_log.h"
 #include "server/node/core/validation.h"
 
 namespace kvd::gateway {
@@ -13,9 +14,11 @@ std::optional<Refusal> WatchGateway::WhyNot(const Watch& watch) const {
   if (auto refusal = node::RefuseIfMessage(watch.query.key)) return refusal;
   if (!watch.caller) return std::nullopt;
   const node::WatchQuery& query = watch.query;
-  if (!query.is_prefix)
-    return authorizer_.Authorize(*watch.caller, {"watch", security::kNeedsRead, query.key});
-  const KeyRange range = query.range();
+  if (!query.is_prefix) {
+    auto refusal = authorizer_.Authorize(*watch.caller, {"watch", security::kNeedsRead, query.key});
+    if (refusal || !query.with_events) return refusal;
+  }
+  const KeyRange range = query.is_prefix ? query.range() : EventRange(query.key);
   return authorizer_.Authorize(*watch.caller,
                                {.what = "watch", .needs = security::kNeedsRead, .range = &range});
 }

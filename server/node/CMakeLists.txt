@@ -15,6 +15,7 @@ kvd_module(server/node
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
           core/outvoted.cc core/progress_meter.cc core/request_table.cc core/unaccepted_parts.cc
           core/ranges.cc core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
+          event_log/event_logs.cc event_log/log_admission.cc
           expiry/expiry.cc expiry/sweep_pace.cc
           locks/claim.cc locks/lock_table.cc
           optimistic/optimistic_reader.cc optimistic/shard_lookups.cc

@@ -62,10 +62,10 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
               .first_pages = {context, admission, clocks, subrequests},
               .clients = {context, effects, admission, subrequests, watches.moments,
                           watches.first_pages}} {
-  requests.SetExecutors(
-      {&gets, &writes, &admin, &atomic_pages, &scans.executor, &watches.polls, &reads,
-       &transactions.cut_executor(), &transactions, &gets, &gets, &transactions.range_reader()},
-      transactions.coordinator());
+  requests.SetExecutors({&gets, &writes, &admin, &atomic_pages, &scans.executor, &watches.polls,
+                         &reads, &transactions.cut_executor(), &transactions, &gets, &gets,
+                         &transactions.range_reader(), &event_logs, &event_logs},
+                        transactions.coordinator());
   if (founding.topology() != nullptr) Adopt(now);
   membership.TakeFoundingEffects();
   effects.shard_mail = {};  // The other shards load the topology from disk.

@@ -5,6 +5,7 @@
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
 //   scans                  ScanService, AtomicPages, ReadBounds
 //   reads without locks    OptimisticReader, ShardLookups
+//   event logs             EventLogs
 //   watches                WatchService
 //   transactions           LockTable, TransactionService with its ReadBarrier, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
@@ -36,6 +37,7 @@
 #include "server/node/core/effects.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/view.h"
+#include "server/node/event_log/event_logs.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/heartbeats.h"
 #include "server/node/incidents.h"
@@ -166,6 +168,7 @@ struct NodeParts {
       {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, subrequests, gets},
       writes};
   AtomicPages atomic_pages{transactions.shard(), transactions.barrier(), bounds, scans.gatherer};
+  EventLogs event_logs{transactions.shard()};
   ShardLookups lookups;
   OptimisticReader reads{options.optimistic_read_tries, context, effects, bounds, requests, lookups,
                          transactions.reader()};

@@ -6,7 +6,7 @@ kvd_module(server/partition
           parts/audit.cc reads/difference.cc edit.cc parts/ledger.cc recovery/part_rescue.cc
           part_space.cc parts/part_table.cc reads/parts_view.cc parts/trash.cc reads/parts_read.cc
           reads/count_read.cc reads/read_bound.cc
-          reads/key_lookup.cc
+          reads/key_lookup.cc append.cc append_expansion.cc reads/appended_events.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)
 

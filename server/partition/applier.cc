@@ -6,8 +6,10 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "common/check.h"
+#include "server/partition/append.h"
 #include "server/partition/command.h"
 #include "server/partition/key_space.h"
 #include "server/partition/mutate.h"
@@ -118,13 +120,17 @@ class Run {
   // Executes `command` and sets `outcome`. Moves the keys and values out of `command`.
   Status Execute(Command& command, Outcome& outcome) {
     if (command.id && !Admit(command, outcome)) return OkStatus();
-    if (open_.has_locks()) {
-      KVD_ASSIGN_OR_RETURN(const auto blocked, phases_.FindLock(command.mutation));
-      if (blocked) outcome.what = *blocked;
-      if (blocked) return OkStatus();
+    if (!open_.has_locks() && !command.mutation.has_appends()) {
+      KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(command.mutation, outcome.index, keys_));
+      Conclude(command, std::move(decision), outcome);
+      return OkStatus();
     }
-    KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(command.mutation, outcome.index, keys_));
-    Conclude(command, std::move(decision), outcome);
+    KVD_ASSIGN_OR_RETURN(auto written, phases_.Write(command.mutation, outcome.index));
+    if (auto* decision = std::get_if<Decision>(&written)) {
+      Conclude(command, std::move(*decision), outcome);
+    } else {
+      outcome.what = std::get<Blocked>(written);
+    }
     return OkStatus();
   }
 
@@ -149,11 +155,20 @@ class Run {
     const bool is_new = !command.id || Admit(command, outcome);
     if (!is_new && !IsBroken(TransactionRule::kDecideIgnoresRequestId)) return abort();
     Decision decision = decide.decision;
-    if (decide.has_items()) {
-      KVD_ASSIGN_OR_RETURN(const auto blocked, phases_.FindLock(command.mutation));
-      if (blocked) outcome.what = *blocked;
-      if (blocked) return abort();
-      KVD_ASSIGN_OR_RETURN(decision, phases_.Write(command.mutation, outcome.index));
+    Mutation& items = command.mutation;
+    if (!decide.has_items()) items = TakeAppends(items);  // The others only name the intent's keys.
+    if (decide.has_items() || !items.writes.empty()) {
+      KVD_ASSIGN_OR_RETURN(auto written,
+                           phases_.Write(items, outcome.index, open_.IntentOf(decide.attempt)));
+      if (const auto* blocked = std::get_if<Blocked>(&written)) {
+        outcome.what = *blocked;
+        return abort();
+      }
+      decision = std::get<Decision>(std::move(written));
+      // A mismatch names its key, because the entry of a repetition may lack the items.
+      if (decision.kind == Decision::Kind::kMismatch) {
+        decision.bytes = items.writes[std::exchange(decision.item, 0)].key;
+      }
     }
     const bool commits = decision.kind == Decision::Kind::kWritten;
     if (is_new) Conclude(command, std::move(decision), outcome);

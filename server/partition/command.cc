@@ -7,6 +7,7 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/partition/append.h"
 
 namespace kvd::partition {
 namespace {
@@ -178,7 +179,7 @@ class Decoder {
     KVD_ASSIGN_OR_RETURN(write.if_expiry, UpTo("condition", KeyWrite::IfExpiry::kAfter));
     if (write.is_patch() && !write.if_version) return Damaged();
     ReadOperand(write);
-    return OkStatus();
+    return write.is_append() && EventsOf(write).empty() ? Damaged() : OkStatus();
   }
 
   void ReadOperand(KeyWrite& write) {

@@ -50,7 +50,7 @@ struct Command {
 
   // In the log, never in a request: the entry is a step of a transaction, or another of phase.h.
   // `mutation` then holds the items of a Prepare or a Decide, or the Intent::Names() of the intent
-  // that the entry finishes.
+  // that the entry finishes. A Decide may have appends before those names.
   std::optional<Phase> phase = {};
 
   template <typename T>

@@ -29,7 +29,7 @@ std::optional<int64_t> ParseNumber(std::string_view text) {
 
 KeySpace::Need NeedOf(const KeyWrite& write) {
   if (write.if_value || write.traits().computes || write.action == Action::kTouch ||
-      write.is_patch() || (write.if_version && write.has_edit())) {
+      write.is_patch() || write.is_append() || (write.if_version && write.has_edit())) {
     return KeySpace::Need::kValue;
   }
   const bool may_keep_expiry = write.lifetime.kind == Lifetime::Kind::kKeep ||
@@ -181,6 +181,7 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
     case Action::kCheck:
     case Action::kEdit:
     case Action::kDraft:
+    case Action::kAppend:
       break;
     case Action::kExpire:
       keys.Expire(write.key, before);

@@ -15,6 +15,7 @@ namespace kvd::partition {
 
 // Executes `mutation`, from the log entry at `index`, on `keys`. Moves the written keys and values
 // out of `mutation`; if a condition fails, `mutation` keeps its keys.
+// REQUIRES: its appends are expanded, see append_expansion.h.
 [[nodiscard]] StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys);
 
 // Whether the outcome of `write` depends on what is stored. That of a plain put does not.

@@ -4,6 +4,7 @@
 // Pure values.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -59,6 +60,7 @@ inline constexpr std::array kActions = {
     ActionTraits{.name = "patch", .has_value = true},
     ActionTraits{.name = "edit", .has_value = true},
     ActionTraits{.name = "draft", .has_value = true, .may_grow = true},
+    ActionTraits{.name = "append", .has_value = true, .may_grow = true},
 };
 
 // A write of one key, with its expiry and conditions, as kvd.v1.KeyWrite describes them.
@@ -73,6 +75,7 @@ struct KeyWrite {
     kPatch = 6,   // A put whose `value` is a patch (patch.h) of the version `if_version`.
     kEdit = 7,    // A put or patch that also changes the key's parts (edit.h).
     kDraft = 8,   // Changes parts that the key is to get later. Never in a batch; no conditions.
+    kAppend = 9,  // Adds the events in `value` to the event log `key` (append.h).
   };
   enum class IfExpiry : uint8_t { kAny = 0, kNone = 1, kSet = 2, kBefore = 3, kAfter = 4 };
 
@@ -93,6 +96,7 @@ struct KeyWrite {
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
   [[nodiscard]] bool writes() const { return action != Action::kCheck; }
   [[nodiscard]] bool is_patch() const { return action == Action::kPatch; }
+  [[nodiscard]] bool is_append() const { return action == Action::kAppend; }
   [[nodiscard]] bool has_edit() const {
     return action == Action::kEdit || action == Action::kDraft;
   }
@@ -120,6 +124,10 @@ struct Mutation {
   Mutation() = default;
   explicit Mutation(std::vector<KeyWrite> batch) : writes(std::move(batch)) {}
   Mutation(KeyWrite write) : is_batch(false) { writes.push_back(std::move(write)); }
+
+  [[nodiscard]] bool has_appends() const {
+    return std::ranges::any_of(writes, &KeyWrite::is_append);
+  }
 
   std::vector<KeyWrite> writes;
   // If false, `writes` has exactly one element, whose own result is reported.

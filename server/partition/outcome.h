@@ -17,7 +17,7 @@ namespace kvd::partition {
 struct Written {
   Version version = 0;
   std::optional<int64_t> number = {};  // The computed result, such as an increment's sum.
-  std::string bytes = {};              // For an action that returns bytes, such as an old value.
+  std::string bytes = {};              // The positions of appended events, see append.h.
 
   friend bool operator==(const Written&, const Written&) = default;
 };
@@ -100,7 +100,10 @@ struct Decision {
     kDraftIsGone = 8,
     kTooManyDrafts = 9,
     kPartsDoNotFit = 10,
-    kLast = kPartsDoNotFit,
+    kBadCounter = 11,
+    kEventExists = 12,
+    kNamesNewEvent = 13,
+    kLast = kNamesNewEvent,
   };
 
   Kind kind = Kind::kWritten;
@@ -127,6 +130,21 @@ struct Decision {
       case Kind::kPartsDoNotFit:
         return Impossible{
             "parts", "a part of the key is missing or wrong; delete or restore the key", bytes};
+      case Kind::kBadCounter:
+        return Impossible{"counter",
+                          "it is the counter of an event log, but its value is no position; if the "
+                          "name is right, fix the counter with kvctl events repair",
+                          bytes};
+      case Kind::kEventExists:
+        return Impossible{"event",
+                          "the counter of this event log is behind its events, so an append would "
+                          "overwrite one; fix the counter with kvctl events repair",
+                          bytes};
+      case Kind::kNamesNewEvent:
+        return Impossible{"append",
+                          "another item names the key that an appended event would get; read and "
+                          "delete only events that exist",
+                          bytes};
       default:
         return std::nullopt;
     }
@@ -135,8 +153,9 @@ struct Decision {
   // The inverse of impossible(). nullopt if no decision blames that field.
   [[nodiscard]] static std::optional<Decision> Blaming(std::string_view field,
                                                        const std::string& key) {
-    for (const Kind kind : {Kind::kNotANumber, Kind::kOverflow, Kind::kTouchesTooMuch,
-                            Kind::kDraftIsGone, Kind::kPartsDoNotFit}) {
+    for (const Kind kind :
+         {Kind::kNotANumber, Kind::kOverflow, Kind::kTouchesTooMuch, Kind::kDraftIsGone,
+          Kind::kPartsDoNotFit, Kind::kBadCounter, Kind::kEventExists, Kind::kNamesNewEvent}) {
       Decision decision{.kind = kind, .bytes = key};
       if (decision.impossible()->field == field) return decision;
     }

@@ -58,6 +58,7 @@ struct Decide {
   std::vector<Attempt> forget = {};  // As in Forget.
 
   // The home has not prepared. Its items are in this entry, which commits if they can be written.
+  // Appends that were not prepared are in this entry in either case.
   [[nodiscard]] bool has_items() const;
 
   friend bool operator==(const Decide&, const Decide&) = default;

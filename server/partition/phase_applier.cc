@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/partition/append.h"
+#include "server/partition/append_expansion.h"
 #include "server/partition/mutate.h"
 #include "server/partition/rules.h"
 
@@ -26,8 +28,13 @@ StatusOr<std::optional<Blocked>> PhaseApplier::FindLock(Mutation& mutation) cons
 
 StatusOr<Outcome::What> PhaseApplier::Apply(const Prepare& prepare, Mutation& items, Index index) {
   if (const Intent* known = open_.IntentOf(prepare.attempt)) return Prepared{known->vote};
+  Expansion appends;
+  if (!IsBroken(AppendRule::kAppliedAtFinish)) {
+    KVD_ASSIGN_OR_RETURN(appends, ExpandAppends(items, keys_));
+  }
   KVD_ASSIGN_OR_RETURN(const auto blocked, FindLock(items));
   if (blocked) return *blocked;
+  if (appends.refusal) return *appends.refusal->impossible();
   KVD_ASSIGN_OR_RETURN(const auto why_not, WhyNotWrite(items, keys_));
   if (why_not && why_not->impossible()) return *why_not->impossible();
   if (why_not) return Mismatch{items.writes[why_not->item].key, why_not->value};
@@ -50,11 +57,16 @@ StatusOr<bool> PhaseApplier::EraseExpired(std::span<const KeyWrite> items) {
   return any_expires;
 }
 
-StatusOr<Decision> PhaseApplier::Write(Mutation& items, Index index) {
+StatusOr<std::variant<Blocked, Decision>> PhaseApplier::Write(Mutation& items, Index index,
+                                                              const Intent* own) {
+  const std::span<const KeyWrite> prepared =
+      own != nullptr ? own->items : std::span<const KeyWrite>();
+  KVD_ASSIGN_OR_RETURN(Expansion appends, ExpandAppends(items, keys_, prepared));
+  KVD_ASSIGN_OR_RETURN(const auto blocked, FindLock(items));
+  if (blocked) return *blocked;
+  if (appends.refusal) return *std::move(appends.refusal);
   KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(items, index, keys_));
-  if (decision.kind == Decision::Kind::kMismatch) {
-    decision.bytes = items.writes[std::exchange(decision.item, 0)].key;
-  }
+  if (decision.kind == Decision::Kind::kWritten) decision.bytes = std::move(appends.positions);
   return decision;
 }
 
@@ -76,6 +88,11 @@ Status PhaseApplier::Apply(const Finish& finish, Index index) {
   const bool commits = finish.vote == intent->vote ||
                        (finish.vote != 0 && IsBroken(TransactionRule::kFinishIgnoresVote));
   if (commits) KVD_RETURN_IF_ERROR(WritePrepared(intent->items, index, keys_));
+  if (commits && IsBroken(AppendRule::kAppliedAtFinish)) {
+    Mutation items(intent->items);
+    Mutation appends = TakeAppends(items);
+    KVD_RETURN_IF_ERROR(Write(appends, index).status());
+  }
   if (!intent->locks_expiring) return OkStatus();
   // A sweep takes a key that has expired under its lock out of the expiry index.
   for (const KeyWrite& item : intent->items) KVD_RETURN_IF_ERROR(keys_.OnUnlocked(item.key));

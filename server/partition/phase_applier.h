@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <span>
+#include <variant>
 #include <vector>
 
 #include "common/status.h"
@@ -24,16 +25,14 @@ class PhaseApplier {
                KeySpace& keys)
       : partition_(partition), applied_(applied), open_(open), keys_(keys) {}
 
-  // Returns the lock that `mutation` has to wait for, if any. Takes locked keys out of a mutation
-  // that deletes expired keys, which never waits.
-  [[nodiscard]] StatusOr<std::optional<Blocked>> FindLock(Mutation& mutation) const;
-
-  // Moves the items out of `items`, if it makes an intent of them.
+  // Moves the items out of `items`, if it makes an intent of them. Appends become puts, because
+  // the lock on their counter settles their positions.
   [[nodiscard]] StatusOr<Outcome::What> Apply(const Prepare& prepare, Mutation& items, Index index);
 
-  // Writes the items of a Decide like a batch. A mismatch names its key, because the entry of a
-  // repetition may lack the items.
-  [[nodiscard]] StatusOr<Decision> Write(Mutation& items, Index index);
+  // Performs a mutation that may append, unless a lock is in its way. `own` is the intent of the
+  // same transaction, if it has one here. A mismatch names its item as Mutate() does.
+  [[nodiscard]] StatusOr<std::variant<Blocked, Decision>> Write(Mutation& items, Index index,
+                                                                const Intent* own = nullptr);
 
   // `commits`: whether the attempt is the one that decides its request, and writes.
   [[nodiscard]] Status Apply(const Decide& decide, bool commits, Index index);
@@ -44,6 +43,10 @@ class PhaseApplier {
   bool MoveChangesTo(storage::StoreBatch& batch);
 
  private:
+  // Returns the lock that `mutation` has to wait for, if any. Takes locked keys out of a mutation
+  // that deletes expired keys, which never waits.
+  [[nodiscard]] StatusOr<std::optional<Blocked>> FindLock(Mutation& mutation) const;
+
   [[nodiscard]] StatusOr<bool> EraseExpired(std::span<const KeyWrite> items);
   void Store(Index index, std::optional<std::string> state);
 

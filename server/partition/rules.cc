@@ -22,6 +22,10 @@ bool IsBroken(DamageRule /*rule*/) {
   return false;
 }
 
+bool IsBroken(AppendRule /*rule*/) {
+  return false;
+}
+
 bool IsBroken(PartsRule /*rule*/) {
   return false;
 }

@@ -64,6 +64,7 @@ enum class RangeRule : uint8_t {
   kCheckWithoutMoment,  // Each partition is checked on its own.
   kStampWithoutCount,   // A check misses a deletion.
   kStampWithoutVersion,  // A check misses a put over an existing key.
+  kStampWithoutValues,   // A check misses a new value of a key that expires.
   kHoldSkipsCatchUp,     // A snapshot has keys that expired before it was asked for.
   kCheckIgnoresExpiry,   // A key may expire under a check.
   kDecideIgnoresMark,    // A cut may fall between a check and its Decide.
@@ -87,11 +88,21 @@ enum class PartsRule : uint8_t {
   kDifferenceOmitsRemovals,  // A difference has only the parts that are present.
 };
 
+enum class AppendRule : uint8_t {
+  kAppliedAtFinish,        // An append may be outside the home, unlocked, and is written by Finish.
+  kCheckLeavesCounter,     // A transaction that checks a range does not lock its log's counter.
+  kDecideSkipsQueue,       // A Decide appends although a read holds the log.
+  kEventsAreNotClaimed,    // A hold of a log's events does not keep its appends waiting.
+  kCatchUpMissesEvents,    // A watcher that catches up hears only of the counter.
+  kReaderSkipsLostEvents,  // A reader gets the oldest event that is left, instead of an error.
+};
+
 [[nodiscard]] bool IsBroken(TransactionRule rule);
 [[nodiscard]] bool IsBroken(ReadRule rule);
 [[nodiscard]] bool IsBroken(LookupRule rule);
 [[nodiscard]] bool IsBroken(RangeRule rule);
 [[nodiscard]] bool IsBroken(DamageRule rule);
 [[nodiscard]] bool IsBroken(PartsRule rule);
+[[nodiscard]] bool IsBroken(AppendRule rule);
 
 }  // namespace kvd::partition

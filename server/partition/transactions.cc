@@ -101,6 +101,7 @@ void Transactions::Add(std::shared_ptr<const Intent> intent) {
   for (const KeyWrite& item : intent->items) {
     intent_bytes_ += item.bytes();
     if (!item.writes() && IsBroken(TransactionRule::kCheckTakesNoLock)) continue;
+    if (item.is_append() && IsBroken(AppendRule::kAppliedAtFinish)) continue;
     locks_.emplace(item.key, Lock{intent.get(), item.writes()});
   }
   const Index vote = intent->vote;

@@ -16,6 +16,7 @@
 
 #include "common/bytes.h"
 #include "common/clock.h"
+#include "common/event_log.h"
 #include "common/key_range.h"
 #include "common/reserved_keys.h"
 #include "common/shared_bytes.h"
@@ -29,11 +30,15 @@ struct WatchQuery {
   std::string key;
   bool is_prefix = true;
   bool omit_values = false;
+  bool with_events = false;  // As in kvd.v1.WatchRequest. Only reads from memory heed it.
 
   // Messages match only a query for nothing else.
   [[nodiscard]] bool Matches(std::string_view other) const {
     if (!is_prefix) return other == key;
     return other.starts_with(key) && (!IsMessageKey(other) || IsMessageKey(key));
+  }
+  [[nodiscard]] bool WantsPutOf(std::string_view other) const {
+    return Matches(other) || (with_events && EventPositionOf(other, key).has_value());
   }
   [[nodiscard]] KeyRange range() const {
     return is_prefix ? KeyRange::OfPrefix(key) : KeyRange{key, key + '\0'};

@@ -1,7 +1,7 @@
 kvd_module(server/rpc
   SOURCES server.cc
           codec/convert_access.cc
-          codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
+          codec/convert_admin.cc codec/convert_client.cc codec/convert_event_log.cc codec/convert_forward.cc
           codec/convert_membership.cc codec/convert_parts.cc codec/convert_peer.cc codec/convert_raft.cc
           codec/convert_repair.cc codec/convert_scan.cc codec/convert_write.cc
           codec/convert_transaction.cc codec/convert_watch.cc codec/errors.cc codec/packed_appends.cc

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -14,6 +15,8 @@
 #include <vector>
 
 #include "common/bytes.h"
+#include "common/features.h"
+#include "server/node/barrier/range_reservation.h"
 #include "server/node/core/full_link.h"
 #include "server/node/requests/refusals.h"
 
@@ -35,15 +38,30 @@ KeyWrite ItemToHold(const AtomicRead& read, size_t i) {
   return item;
 }
 
+// The turn keys of the read's ranges, unless they are among its keys.
+std::vector<std::string> FurtherTurnKeys(const AtomicRead& read) {
+  std::vector<std::string> keys;
+  for (const RangeCheck& each : read.ranges) {
+    std::string key = std::max(each.range.start, std::string(1, '\0'));
+    if (std::ranges::count(read.keys, key) + std::ranges::count(keys, key) > 0) continue;
+    keys.push_back(std::move(key));
+  }
+  return keys;
+}
+
 class AtomicReadPurpose final : public ReadBarrier::Purpose {
  public:
-  AtomicReadPurpose(const ShardParts& shard, PieceReader& pieces, Ticket ticket)
-      : shard_(shard), pieces_(pieces), ticket_(ticket) {
+  AtomicReadPurpose(const ShardParts& shard, ReadBarrier& barrier, PieceReader& pieces,
+                    Ticket ticket)
+      : shard_(shard), barrier_(barrier), pieces_(pieces), ticket_(ticket) {
     const AtomicRead& asked = read();
     age_ = asked.reservation.stamp != 0 ? asked.reservation : shard.locks.NewAge();
     const KeyPlacement placement = shard.context.topology->key_placement();
     for (size_t i = 0; i < asked.keys.size(); ++i) {
       shares_[placement.PartitionOf(asked.keys[i])].positions.push_back(i);
+    }
+    for (const std::string& key : FurtherTurnKeys(asked)) {
+      shares_[placement.PartitionOf(key)].turn_keys.push_back(key);
     }
     for (auto& [partition, share] : shares_) {
       partitions_.push_back(partition);
@@ -69,6 +87,9 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
                                   .reserves = asked.reserves,
                                   .is_firm = asked.is_firm}};
     for (const size_t i : share.positions) errand.items.writes.push_back(ItemToHold(asked, i));
+    for (const std::string& key : share.turn_keys) {
+      errand.items.writes.push_back({.key = key, .action = KeyWrite::Action::kCheck});
+    }
     return errand;
   }
 
@@ -111,13 +132,17 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
         answer.served[share.positions[i]] = {partition, owner};
       }
     }
+    const bool concerns_writers = read().excludes_writers && !read().ranges.empty() &&
+                                  shard_.context.topology->Permits(Feature::kReservedRanges);
+    if (concerns_writers && read().reserves) return ExcludeWriters(std::move(answer));
+    if (concerns_writers) AdmitWriters();
     shard_.router.Finish(ticket_, std::move(answer));
   }
 
   void OnFailed(Refusal refusal) override {
     // An owner's replies overflow its link by themselves if they are too large for one response.
     const bool is_too_large = bytes_ > kMaxReadBytes || IsFullLink(refusal);
-    if (is_too_large && !IsAbandoned() && pieces_.MayAnswer(read())) {
+    if (is_too_large && !IsAbandoned() && read().ranges.empty() && pieces_.MayAnswer(read())) {
       return pieces_.ServeFirst(ticket_);
     }
     shard_.router.Finish(ticket_, std::move(refusal));
@@ -126,10 +151,29 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
  private:
   // One partition's share of the read.
   struct Share {
-    std::vector<size_t> positions = {};  // Where its keys are in AtomicRead::keys.
+    std::vector<size_t> positions = {};       // Where its keys are in AtomicRead::keys.
+    std::vector<std::string> turn_keys = {};  // Their values come last, and are dropped.
     uint32_t max_bytes = 0;
     KeysRead reply = {};
   };
+
+  // Only a caller that has its turn reserves whole ranges, so callers do not compete for them.
+  void ExcludeWriters(Values answer) {
+    auto done = [&router = shard_.router, ticket = ticket_,
+                 answer = std::move(answer)](std::optional<Refusal> refusal) mutable {
+      router.Finish(ticket, refusal ? Result(*std::move(refusal)) : Result(std::move(answer)));
+    };
+    barrier_.Start(
+        std::make_unique<RangeReservationPurpose>(shard_, read().ranges, age_, std::move(done)),
+        shard_.DeadlineOfErrands(shard_.RequestOf(ticket_)));
+  }
+
+  void AdmitWriters() const {
+    const KeyPlacement placement = shard_.context.topology->key_placement();
+    for (const PartitionId partition : PartitionsOf(read().ranges, placement)) {
+      shard_.SendAndForget(CancelRequest(partition));
+    }
+  }
 
   // REQUIRES: the read is not abandoned.
   [[nodiscard]] const AtomicRead& read() const {
@@ -137,6 +181,7 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
   }
 
   const ShardParts& shard_;
+  ReadBarrier& barrier_;
   PieceReader& pieces_;
   const Ticket ticket_;
   Age age_;
@@ -151,7 +196,8 @@ class AtomicReadPurpose final : public ReadBarrier::Purpose {
 void AtomicReader::Execute(Ticket ticket, Request& request) {
   if (!std::get<AtomicRead>(request.operation).snapshot.empty())
     return pieces_.ServeNext(ticket, request);
-  barrier_.StartForClient(ticket, std::make_unique<AtomicReadPurpose>(shard_, pieces_, ticket));
+  barrier_.StartForClient(ticket,
+                          std::make_unique<AtomicReadPurpose>(shard_, barrier_, pieces_, ticket));
 }
 
 }  // namespace kvd::node

@@ -167,7 +167,7 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
   shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
   const Release release = std::get<Release>(ErrandOf(request).step);
-  const auto& [age, grant, keeps, snapshot] = release;
+  const auto& [age, grant, keeps, snapshot, spares_reservations] = release;
   Claim* claim = FindReleased(partition, release);
   const bool is_unbroken =
       claim != nullptr &&
@@ -181,7 +181,7 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
   const bool skips_confirmation = claim != nullptr && claim->kind == Claim::Kind::kRangeHold &&
                                   partition::IsBroken(partition::RangeRule::kReleaseUnconfirmed);
   if (!keeps) {
-    Cancel(partition, age);
+    Cancel(partition, age, spares_reservations);
   } else if (claim != nullptr) {
     shard_.locks.Renew(*claim);
   }
@@ -215,8 +215,9 @@ Claim* Holds::FindReleased(PartitionId partition, const Release& release) const 
   return nullptr;
 }
 
-void Holds::Cancel(PartitionId partition, const Age& age) {
+void Holds::Cancel(PartitionId partition, const Age& age, bool spares_reservations) {
   for (const Ticket ticket : HoldsOf(partition, age)) {
+    if (spares_reservations && shard_.locks.Find(partition, {age, ticket})->reserves()) continue;
     shard_.locks.Remove(partition, {age, ticket});
     const Request* request = shard_.Find(ticket);
     if (request != nullptr && request->stage == Stage::kQueued) shard_.Reply(ticket, Broken{});

@@ -56,7 +56,7 @@ class Holds {
   // The holds of one read. There are several if its errand was repeated.
   [[nodiscard]] std::vector<Ticket> HoldsOf(PartitionId partition, const Age& age) const;
   [[nodiscard]] Claim* FindReleased(PartitionId partition, const Release& release) const;
-  void Cancel(PartitionId partition, const Age& age);
+  void Cancel(PartitionId partition, const Age& age, bool spares_reservations);
 
   const ShardParts& shard_;
   SnapshotMarks& marks_;

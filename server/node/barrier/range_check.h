@@ -5,9 +5,9 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -26,20 +26,32 @@ class RangeCheckPurpose final : public RangePurpose {
   using Outcome = std::variant<Checked, Refusal>;
   using Done = std::function<void(Outcome)>;
 
-  // The locks do not wait for the intents of `attempt`, the transaction that checks the ranges.
+  // The transaction that checks the ranges.
+  struct Checker {
+    Age age;
+    Attempt attempt = {};          // The locks do not wait for its intents. Number 0: it has none.
+    bool has_reservation = false;  // The check ends that reservation, but only if it passes.
+  };
+
   // REQUIRES: a range is not empty.
-  RangeCheckPurpose(const ShardParts& shard, std::span<const RangeCheck> ranges, Age age,
-                    std::optional<Attempt> attempt, Done done);
+  RangeCheckPurpose(const ShardParts& shard, std::span<const RangeCheck> ranges,
+                    const Checker& checker, Done done);
 
   [[nodiscard]] bool NeedsRelease() const override;
+  void BeginRound(uint32_t round) override;
   [[nodiscard]] Verdict OnGranted(PartitionId partition, LockGranted granted) override;
+  [[nodiscard]] Errand ReleaseRequest(PartitionId partition, Grant grant,
+                                      bool is_intact) const override;
+  [[nodiscard]] Errand CancelRequest(PartitionId partition) const override;
   void OnConsistent() override;
   void OnFailed(Refusal refusal) override;
 
  private:
+  const bool has_reservation_;
   std::vector<RangeCheck> checks_;  // None has an empty range.
   const Done done_;
-  std::map<PartitionId, std::vector<RangeDigest>> digests_;  // One digest for each check.
+  size_t first_changed_ =
+      0;  // The first of `checks_` that fails in this round, or else their number.
 };
 
 }  // namespace kvd::node

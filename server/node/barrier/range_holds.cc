@@ -26,14 +26,16 @@ void RangeHolds::OnHold(Ticket ticket, Request& request) {
   const PartitionId partition = request.partition;
   shard_.CheckReigns(partition);
   const RangeHold& hold = RangeHoldOf(request);
+  const bool reserves = hold.purpose == HoldPurpose::kReservation;
   if (request.awaited_expiry == 0) request.awaited_expiry = shard_.expiry.Now(partition);
-  if (shard_.expiry.IsBehind(partition, request.awaited_expiry) &&
+  if (!reserves && shard_.expiry.IsBehind(partition, request.awaited_expiry) &&
       !IsBroken(RangeRule::kHoldSkipsCatchUp)) {
     shard_.expiry.CatchUp(partition, request.awaited_expiry);
     return shard_.router.Wait(ticket, shard_.context.now);
   }
   request.age = hold.age;
-  Claim claim{.kind = Claim::Kind::kRangeHold, .attempt = hold.attempt};
+  Claim claim{.kind = reserves ? Claim::Kind::kReservation : Claim::Kind::kRangeHold,
+              .attempt = hold.attempt};
   for (const RangeHold::Range& range : hold.ranges) claim.ranges.push_back(range.keys);
   if (shard_.router.Queue(ticket)) shard_.locks.Enqueue(partition, ticket, std::move(claim));
 }
@@ -46,7 +48,10 @@ void RangeHolds::OnTurn(Ticket ticket) {
   Claim* claim = shard_.locks.Find(partition, {hold.age, ticket});
   if (claim != nullptr) {
     shard_.locks.Renew(*claim);
-    claim->kept_until = request.deadline;
+    if (!claim->reserves()) claim->kept_until = request.deadline;
+  }
+  if (hold.purpose == HoldPurpose::kReservation) {
+    return shard_.Reply(ticket, LockGranted{{}, AppliedPosition()});
   }
   Part part{ticket,
             {shard_.TermOf(partition), ticket.value},
@@ -133,7 +138,8 @@ void RangeHolds::SumUp(Reading& reading, const ScanPage& page) const {
   for (const ScanEntry& entry : page.entries) {
     const PartitionId partition = placement.PartitionOf(entry.key);
     Part& part = reading.parts.at(partition);
-    part.digests[reading.range].Add(entry.version);
+    AddToDigest(entry, reading.hold.ranges[reading.range].compares_values,
+                part.digests[reading.range]);
     ++reading.keys;
     if (entry.expires_at == 0 || IsBroken(RangeRule::kCheckIgnoresExpiry)) continue;
     bool is_locked = false;

@@ -13,7 +13,8 @@ RangePurpose::RangePurpose(RangeHold hold, std::span<const RangeCheck> ranges,
     : hold_(std::move(hold)), partitions_(std::move(partitions)) {
   for (const RangeCheck& check : ranges) {
     if (check.range.empty()) continue;
-    hold_.ranges.push_back({check.range, static_cast<uint32_t>(check.keys() + 1)});
+    hold_.ranges.push_back(
+        {check.range, static_cast<uint32_t>(check.keys() + 1), check.compares_values});
   }
   KVD_CHECK(!hold_.ranges.empty(), "a barrier locks at least one range");
 }

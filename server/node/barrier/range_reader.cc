@@ -71,8 +71,8 @@ void RangeReader::Check(Ticket ticket, const RangeRead& read) {
     shard_.router.Finish(ticket, RangesRead{.failed_start = std::move(checked->failed_start)});
   };
   barrier_.StartForClient(
-      ticket, std::make_unique<RangeCheckPurpose>(shard_, read.ranges, shard_.locks.NewAge(),
-                                                  std::nullopt, done));
+      ticket, std::make_unique<RangeCheckPurpose>(
+                  shard_, read.ranges, RangeCheckPurpose::Checker{shard_.locks.NewAge()}, done));
 }
 
 }  // namespace kvd::node

@@ -7,6 +7,7 @@
 
 #include "common/bytes.h"
 #include "common/database_prefix.h"
+#include "common/event_log.h"
 #include "common/reserved_keys.h"
 #include "server/node/core/operation.h"
 
@@ -42,6 +43,10 @@ std::optional<Refusal> RefuseForStandbys(const partition::Command& command,
   for (const Standby& standby : held.entries) {
     if (standby.is_promoted || standby.copy_id == command.copy_id) continue;
     const auto is_within = [&](const partition::KeyWrite& write) {
+      if (write.is_append() && standby.prefix.starts_with(write.key) &&
+          EventRange(write.key).Overlaps(KeyRange::OfPrefix(standby.prefix))) {
+        return true;
+      }
       return write.writes() && PrefixCovers(standby.prefix, write.key) && !IsMessageKey(write.key);
     };
     if (std::ranges::any_of(command.mutation.writes, is_within)) return StandbyIsReadOnly(standby);

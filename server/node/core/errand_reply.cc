@@ -43,7 +43,7 @@ LockGranted::Reply DecodeGrant(const Errand::Step& step, Held& held) {
   }
   const HoldPurpose purpose = std::get<RangeHold>(step).purpose;
   if (purpose == HoldPurpose::kCheck) return RangesDigested{std::move(held.digests)};
-  if (purpose == HoldPurpose::kMoment) return AppliedPosition{held.index, held.time};
+  if (purpose != HoldPurpose::kSnapshot) return AppliedPosition{held.index, held.time};
   if (std::get<RangeHold>(step).replicated_as) return StateOpened{.mark = held.index};
   StateOpened opened{.applied = {held.index, held.time}};
   if (held.snapshot != 0) opened.kept_as = held.snapshot;

@@ -1,5 +1,7 @@
 #include "server/node/core/operation.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace kvd::node {
@@ -52,6 +54,13 @@ struct FitsTo {
   bool operator()(const Cut&) const { return std::holds_alternative<CutTokens>(result); }
 
   bool operator()(const RangeRead&) const { return std::holds_alternative<RangesRead>(result); }
+
+  bool operator()(const EventLogRead&) const {
+    return std::holds_alternative<EventLogPage>(result);
+  }
+  bool operator()(const EventLogTrim&) const {
+    return std::holds_alternative<EventLogTrimmed>(result);
+  }
 
   bool operator()(const Errand& errand) const {
     const bool is_absent = std::holds_alternative<Absent>(result);
@@ -112,6 +121,7 @@ Kind KindOf(const Operation& operation) {
     if (std::holds_alternative<AtomicRead>(operation)) return Kind::kRead;
     if (std::holds_alternative<RangeRead>(operation)) return Kind::kRead;
     if (std::holds_alternative<Errand>(operation)) return Kind::kTransact;
+    if (std::holds_alternative<EventLogTrim>(operation)) return Kind::kDelete;
     return std::holds_alternative<WatchPoll>(operation) ? Kind::kWatch : Kind::kScan;
   }
   if (command->mutation.is_batch) return command->is_transaction ? Kind::kTransact : Kind::kBatch;
@@ -130,7 +140,14 @@ std::span<const KeyWrite> WritesOf(const Operation& operation) {
 std::span<const RangeCheck> RangesOf(const Operation& operation) {
   if (const auto* command = std::get_if<Command>(&operation)) return command->ranges;
   if (const auto* read = std::get_if<RangeRead>(&operation)) return read->ranges;
+  if (const auto* read = std::get_if<AtomicRead>(&operation)) return read->ranges;
   return {};
+}
+
+const std::string* EventLogOf(const Operation& operation) {
+  if (const auto* read = std::get_if<EventLogRead>(&operation)) return &read->log;
+  const auto* trim = std::get_if<EventLogTrim>(&operation);
+  return trim != nullptr ? &trim->log : nullptr;
 }
 
 std::string_view KeyOf(const Operation& operation) {
@@ -138,6 +155,7 @@ std::string_view KeyOf(const Operation& operation) {
   const auto writes = WritesOf(operation);
   if (!writes.empty()) return writes[0].key;
   if (const auto* get = std::get_if<GetParts>(&operation)) return get->key;
+  if (const std::string* log = EventLogOf(operation)) return *log;
   if (const auto ranges = RangesOf(operation); !ranges.empty()) return ranges[0].range.start;
   const auto* read = std::get_if<AtomicRead>(&operation);
   return read == nullptr || read->keys.empty() ? std::string_view() : read->keys.front();
@@ -160,6 +178,7 @@ uint64_t SizeOf(const Operation& operation) {
   if (const auto* get = std::get_if<GetParts>(&operation)) {
     return kOverheadPerKey + get->key.size() + sizeof(Part) * get->numbers.size();
   }
+  if (const std::string* log = EventLogOf(operation)) return kOverheadPerKey + log->size();
   uint64_t bytes = 0;
   if (const auto* read = std::get_if<AtomicRead>(&operation)) {
     for (const std::string& key : read->keys) bytes += kOverheadPerKey + key.size();
@@ -183,6 +202,14 @@ uint64_t DataBytesOf(std::span<const Part> parts) {
   uint64_t bytes = 0;
   for (const Part& part : parts) bytes += part.bytes();
   return bytes;
+}
+
+Refusal UntilUpgraded(std::string_view requests, Feature feature) {
+  return {.reason = Reason::kNodeTooOld,
+          .message = fmt::format(
+              "{} are refused until every node runs a release that has them; finish the upgrade",
+              requests),
+          .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
 }
 
 Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,

@@ -14,9 +14,11 @@
 
 #include <utility>
 #include "common/clock.h"
+#include "common/features.h"
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/core/admin.h"
+#include "server/node/core/event_log.h"
 #include "server/node/core/found.h"
 #include "server/node/core/get_parts.h"
 #include "server/node/core/scan.h"
@@ -53,8 +55,9 @@ struct CountReplicas {
   friend bool operator==(const CountReplicas&, const CountReplicas&) = default;
 };
 
-using Operation = std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut,
-                               Errand, GetParts, CountReplicas, RangeRead>;
+using Operation =
+    std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut, Errand,
+                 GetParts, CountReplicas, RangeRead, EventLogRead, EventLogTrim>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
 enum class Kind : uint8_t {
@@ -82,8 +85,11 @@ inline constexpr std::array<std::string_view, 11> kKindNames = {
 // The writes of `operation`; empty unless it is a Command or an Errand.
 [[nodiscard]] std::span<const KeyWrite> WritesOf(const Operation& operation);
 
-// The ranges of a RangeRead or of a transaction; empty for all others.
+// The ranges of a RangeRead, an AtomicRead or a transaction; empty for all others.
 [[nodiscard]] std::span<const RangeCheck> RangesOf(const Operation& operation);
+
+// The name of the event log that the operation reads or trims; nullptr for all others.
+[[nodiscard]] const std::string* EventLogOf(const Operation& operation);
 
 // The first key, which decides the partition. Empty if the operation names no key.
 [[nodiscard]] std::string_view KeyOf(const Operation& operation);
@@ -96,7 +102,7 @@ inline constexpr uint64_t kOverheadPerKey = 512;
 // CopyClaims, VerifyPartition with a Verification, and other admin requests with Jobs.
 using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
                             ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims, Verification,
-                            FoundParts, StandbyState, RangesRead>;
+                            FoundParts, StandbyState, RangesRead, EventLogPage, EventLogTrimmed>;
 
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Part> parts);
@@ -109,6 +115,7 @@ using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView,
   if (const auto* read = std::get_if<Values>(&result)) return DataBytesOf(read->values);
   if (const auto* held = std::get_if<Held>(&result)) return DataBytesOf(held->values);
   if (const auto* found = std::get_if<FoundParts>(&result)) return DataBytesOf(found->parts);
+  if (const auto* events = std::get_if<EventLogPage>(&result)) return events->bytes();
   const auto* page = std::get_if<ScanPage>(&result);
   return page != nullptr ? page->bytes() : 0;
 }
@@ -121,6 +128,9 @@ using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView,
           .message = std::move(message),
           .metadata = {{"field", std::string(field)}}};
 }
+
+// The refusal of requests that need a feature which the cluster does not permit yet.
+[[nodiscard]] Refusal UntilUpgraded(std::string_view requests, Feature feature);
 
 [[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
                                 std::map<std::string, std::string> metadata = {});

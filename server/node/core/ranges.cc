@@ -20,6 +20,8 @@ constexpr uint8_t kSnapshotFormat = 6;
 constexpr uint8_t kStampFormat = 7;
 // The token of a replicated snapshot has count u32 | mark varint... between cluster and ranges.
 constexpr uint8_t kReplicatedSnapshotFormat = 8;
+// A stamp that compares values has RangeDigest::values behind each version.
+constexpr uint8_t kValueStampFormat = 9;
 
 // No cluster has more partitions. The limit keeps a forged token from taking much memory.
 constexpr uint32_t kMaxMarks = 16384;
@@ -90,19 +92,24 @@ std::optional<SnapshotToken> DecodeSnapshotToken(std::string_view bytes) {
 
 std::string EncodeStamp(const RangeCheck& check) {
   ByteWriter out;
-  out.Integers(kStampFormat, check.cluster).String(check.range.start).String(check.range.end);
-  for (const auto& [partition, digest] : check.expected)
+  out.Integers(check.compares_values ? kValueStampFormat : kStampFormat, check.cluster);
+  out.String(check.range.start).String(check.range.end);
+  for (const auto& [partition, digest] : check.expected) {
     out.Integers(partition.value, digest.keys, digest.highest);
+    if (check.compares_values) out.U64(digest.values);
+  }
   return WithChecksum(out);
 }
 
 std::optional<RangeCheck> DecodeStamp(std::string_view bytes) {
-  ByteReader in = FieldsOf(bytes, kStampFormat);
+  const bool compares_values = ByteReader(bytes).U8() == kValueStampFormat;
+  ByteReader in = FieldsOf(bytes, compares_values ? kValueStampFormat : kStampFormat);
   const uint64_t cluster = in.U64().value_or(0);
-  RangeCheck check{.range = ReadRange(in), .cluster = cluster};
+  RangeCheck check{.range = ReadRange(in), .cluster = cluster, .compares_values = compares_values};
   while (in.ok() && !in.exhausted() && check.expected.size() <= kMaxCheckedKeys) {
     const PartitionId partition{in.U32().value_or(0)};
-    check.expected[partition] = {in.U32().value_or(0), in.U64().value_or(0)};
+    check.expected[partition] = {in.U32().value_or(0), in.U64().value_or(0),
+                                 compares_values ? in.U64().value_or(0) : 0};
   }
   const bool is_sound = in.exhausted() && HasShortBounds(check.range);
   return is_sound ? std::optional(std::move(check)) : std::nullopt;

@@ -30,9 +30,10 @@ inline constexpr uint64_t kMaxCheckedKeys = 10'000;
 
 // What is done while ranges are held.
 enum class HoldPurpose : uint8_t {
-  kSnapshot,  // Each owner keeps its state.
-  kCheck,     // Each owner sums up the keys.
-  kMoment,    // Each owner only tells how far its log is.
+  kSnapshot,     // Each owner keeps its state.
+  kCheck,        // Each owner sums up the keys.
+  kMoment,       // Each owner only tells how far its log is.
+  kReservation,  // Nothing is read. The hold is a reservation, which awaits its client's commit.
 };
 
 // A client's request for a snapshot, or its transaction if that has only range checks.

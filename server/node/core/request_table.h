@@ -113,10 +113,11 @@ struct Request {
   [[nodiscard]] bool is_poll() const { return std::holds_alternative<WatchPoll>(operation); }
   [[nodiscard]] bool is_errand() const { return std::holds_alternative<Errand>(operation); }
 
-  // Whether any node serves it, by asking the owners of several partitions.
+  // Whether any node serves it, by requests of its own to the owners.
   [[nodiscard]] bool is_gathered() const {
     return is_scan() || std::holds_alternative<AtomicRead>(operation) ||
-           std::holds_alternative<Cut>(operation) || std::holds_alternative<RangeRead>(operation);
+           std::holds_alternative<Cut>(operation) || std::holds_alternative<RangeRead>(operation) ||
+           EventLogOf(operation) != nullptr;
   }
 
   // Whether a refusal says that nothing was written, rather than read.

@@ -143,15 +143,6 @@ std::optional<Refusal> UseCut(Scan& scan, std::string_view token) {
   return WrongCutToken(*scan.partition);
 }
 
-// The refusal of requests that need a feature which the cluster does not permit yet.
-Refusal UntilUpgraded(std::string_view requests, Feature feature) {
-  return {.reason = Reason::kNodeTooOld,
-          .message = fmt::format(
-              "{} are refused until every node runs a release that has them; finish the upgrade",
-              requests),
-          .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
-}
-
 bool Ascend(const std::vector<PartitionId>& partitions) {
   return std::ranges::adjacent_find(partitions, std::greater_equal<>()) == partitions.end();
 }

@@ -62,6 +62,10 @@ struct AtomicRead {
   bool accepts_pieces = false;       // The answer may have values for only the first keys.
   std::string snapshot = {};         // The token of an earlier piece, if this asks for the next.
 
+  // As in kvd.v1.ReadRequest. No range is empty, and the read reserves or has a reservation.
+  std::vector<RangeCheck> ranges = {};
+  bool excludes_writers = false;
+
   friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
 };
 
@@ -129,6 +133,7 @@ struct RangeHold {
   struct Range {
     KeyRange keys;
     uint32_t max_keys = 0;  // A check stops at so many, which are more than it expects anywhere.
+    bool compares_values = false;  // As in RangeCheck.
 
     friend bool operator==(const Range&, const Range&) = default;
   };
@@ -151,6 +156,7 @@ struct Release {
   Grant grant = {};
   bool keeps = false;     // Only asks whether a reservation is unbroken, and renews it.
   uint64_t snapshot = 0;  // Not 0: keeps the state that an unbroken hold has opened, under this id.
+  bool spares_reservations = false;  // Otherwise the reservations of this age end too.
 
   friend bool operator==(const Release&, const Release&) = default;
 };

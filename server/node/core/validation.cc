@@ -4,6 +4,7 @@
 
 #include "common/bytes.h"
 #include "common/reserved_keys.h"
+#include "server/partition/append.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"
 
@@ -28,9 +29,19 @@ constexpr uint64_t kMaxConditionBytes = 4096;
                     "these to the edit that ends it");
 }
 
+[[gnu::noinline]] std::optional<Refusal> ValidateAppend(const KeyWrite& write) {
+  if (write.is_plain || partition::EventsOf(write).empty()) {
+    return BadRequest("values", "the append has no value; give it at least one");
+  }
+  const Lifetime::Kind kind = write.lifetime.kind;
+  if (kind != Lifetime::Kind::kKeep && kind != Lifetime::Kind::kTtlIfNew) return std::nullopt;
+  return BadRequest("expiry", "an append takes ttl_ms, expires_at_ms or no expiry");
+}
+
 std::optional<Refusal> ValidateAction(const KeyWrite& write, bool in_batch) {
   if (write.action < KeyWrite::Action::kCheck) return std::nullopt;
   if (write.has_edit()) return ValidateEdit(write, in_batch);
+  if (write.is_append()) return ValidateAppend(write);
   if (write.action == KeyWrite::Action::kExpire) {
     return BadRequest("action", "the write has no action that this node knows");
   }
@@ -104,8 +115,12 @@ std::optional<Refusal> Validate(const Operation& operation) {
 }
 
 size_t CountItems(const Operation& operation) {
-  const auto* read = std::get_if<AtomicRead>(&operation);
-  return read != nullptr ? read->keys.size() : WritesOf(operation).size();
+  if (const auto* read = std::get_if<AtomicRead>(&operation)) return read->keys.size();
+  size_t items = 0;
+  for (const KeyWrite& write : WritesOf(operation)) {
+    items += write.is_append() ? partition::EventsOf(write).size() : 1;
+  }
+  return items;
 }
 
 size_t MaxItemsOf(const Operation& operation) {

@@ -17,7 +17,8 @@ namespace kvd::node {
 // Returns nullopt if `operation` is well-formed, else BAD_REQUEST with the kv.proto field name.
 [[nodiscard]] std::optional<Refusal> Validate(const Operation& operation);
 
-// The number of keys of an atomic read, or of the writes of any other operation.
+// The number of keys of an atomic read, or of the writes of any other operation. Each event of an
+// append counts.
 [[nodiscard]] size_t CountItems(const Operation& operation);
 
 // How many items a client other than the Redis port may put into the operation.

@@ -24,7 +24,7 @@ std::optional<Refusal> RefusePoll(const WatchPoll& poll, const topology::Topolog
 
 bool IsPageOf(const WatchPoll& poll, const WatchPage& page) {
   const auto is_asked = [&](const WatchEvent& event) {
-    return event.kind == WatchEvent::Kind::kRestart || poll.query.Matches(event.key);
+    return event.kind == WatchEvent::Kind::kRestart || poll.query.WantsPutOf(event.key);
   };
   return !page.cursors.empty() && std::ranges::all_of(page.events, is_asked) &&
          std::ranges::includes(poll.cursors, page.cursors, {}, &WatchCursor::partition,

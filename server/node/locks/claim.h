@@ -19,7 +19,7 @@ namespace kvd::node {
 
 struct Claim {
   enum class Kind : uint8_t {
-    kWrite,    // A write within the partition.
+    kWrite,    // A write within the partition, or a Decide that appends.
     kPrepare,  // The part of a transaction.
     kHold,     // The part of an atomic read.
     kScan,     // A page. It conflicts only with transactions, which could keep it from being read.
@@ -46,9 +46,10 @@ struct Claim {
   [[nodiscard]] bool ConflictsWith(const Claim& other) const;
 
   Kind kind = Kind::kWrite;
-  std::vector<Key> keys = {};         // Ascending.
-  std::vector<KeyRange> ranges = {};  // Of a scan or a range hold.
-  Attempt attempt = {};   // Of a Prepare, or of the transaction that a range hold checks.
+  std::vector<Key> keys = {};          // Ascending.
+  std::vector<KeyRange> ranges = {};   // Of a scan, a range hold or the reservation of ranges.
+  std::vector<std::string> logs = {};  // The event logs to which it appends, at unknown positions.
+  Attempt attempt = {};   // The transaction that prepares, checks a range or waits to decide.
   uint64_t bytes = 0;     // Of its items.
   Index blocked_by = 0;   // The vote of an intent that it waits for, conflicting or not.
   bool is_firm = false;   // Of a reservation, see Hold.

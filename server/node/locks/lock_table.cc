@@ -246,7 +246,8 @@ std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::WaitingParts() 
   std::vector<std::pair<PartitionId, Place>> waiting;
   for (const auto& [id, partition] : partitions_) {
     for (const auto& [place, claim] : partition.queue) {
-      const bool is_part = claim.kind != Claim::Kind::kWrite && claim.kind != Claim::Kind::kScan;
+      const bool is_part = claim.attempt != Attempt() ||
+                           (claim.kind != Claim::Kind::kWrite && claim.kind != Claim::Kind::kScan);
       if (is_part && claim.state == Claim::State::kWaiting) waiting.emplace_back(id, place);
     }
   }
@@ -372,9 +373,7 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
                             const Claim& claim) {
   bool meets = false;
   const auto meet = [&](const partition::Intent& intent) {
-    const bool has_attempt =
-        claim.kind == Claim::Kind::kPrepare || claim.kind == Claim::Kind::kRangeHold;
-    if (has_attempt && claim.attempt == intent.attempt) return;
+    if (claim.attempt == intent.attempt) return;
     meets = true;
     requests_.Find(place.second)->awaited_home = intent.attempt.home;
     if (claim.kind == Claim::Kind::kWrite &&

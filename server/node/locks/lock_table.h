@@ -104,7 +104,8 @@ class LockTable {
   // Drops the partition's claims, and returns their requests that are in the stage kQueued.
   [[nodiscard]] std::vector<Ticket> Clear(PartitionId partition);
 
-  // The waiting Prepares and holds, whose requests may keep keys of other partitions from use.
+  // The waiting Prepares, Decides and holds, whose requests may keep keys of other partitions from
+  // use.
   [[nodiscard]] std::vector<std::pair<PartitionId, Place>> WaitingParts() const;
 
   // The waiters whose turn would come too late. If they stayed, each would take its keys just

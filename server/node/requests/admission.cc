@@ -7,13 +7,17 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/event_log.h"
 #include "common/key_placement.h"
 #include "common/names.h"
 #include "server/node/cluster/copy_claim_table.h"
 #include "server/node/cluster/standby_fence.h"
 #include "server/node/core/validation.h"
+#include "server/node/event_log/log_admission.h"
+#include "server/partition/append.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"
+#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -47,8 +51,24 @@ std::optional<Refusal> RefuseKey(std::string_view key, const RequestLimits& limi
   return TooLarge(Reason::kKeyTooLarge, "key", key.size(), limits.max_key_bytes);
 }
 
+// The size of the largest value that the write stores.
+uint64_t LargestValueOf(const KeyWrite& write) {
+  if (!write.is_append()) return partition::StoredBytesOf(write);
+  uint64_t largest = 0;
+  for (const std::string_view value : partition::EventsOf(write)) {
+    largest = std::max<uint64_t>(largest, value.size());
+  }
+  return largest;
+}
+
+// What an item counts toward the size of its batch. An append also stores the keys of its events.
+uint64_t BatchBytesOf(const KeyWrite& write) {
+  const size_t events = write.is_append() ? partition::EventsOf(write).size() : 0;
+  return write.bytes() + events * (write.key.size() + kEventSuffixBytes);
+}
+
 std::optional<Refusal> RefuseValue(const KeyWrite& write, const RequestLimits& limits) {
-  const uint64_t bytes = partition::StoredBytesOf(write);
+  const uint64_t bytes = LargestValueOf(write);
   if (bytes <= limits.max_value_bytes) return std::nullopt;
   // A collection can still be emptied after the limit was lowered.
   if (write.is_patch() && bytes <= partition::SizesOfPatch(write.value)->before)
@@ -106,7 +126,8 @@ std::optional<Refusal> RefuseTotal(std::string_view field, std::string_view what
 // clients to MaxItemsOf().
 std::optional<Refusal> RefuseItems(const Operation& operation) {
   const size_t count = CountItems(operation);
-  if (count == 0) return WrongItemCount(operation, MaxItemsOf(operation));
+  if (count == 0 && RangesOf(operation).empty())
+    return WrongItemCount(operation, MaxItemsOf(operation));
   if (count > kMaxPortItems) return WrongItemCount(operation, kMaxPortItems);
   uint64_t bytes = 0;
   if (const auto* read = std::get_if<AtomicRead>(&operation)) {
@@ -134,7 +155,7 @@ std::optional<Refusal> RefuseBatch(const Command& command, KeyPlacement placemen
     if (!command.is_transaction && placement.PartitionOf(write.key) != partition) {
       return InDifferentPartitions(writes.front().key, write.key, placement);
     }
-    bytes += write.bytes();
+    bytes += BatchBytesOf(write);
   }
   if (bytes <= kMaxBatchBytes) return std::nullopt;
   return BadRequest(
@@ -143,6 +164,12 @@ std::optional<Refusal> RefuseBatch(const Command& command, KeyPlacement placemen
 }
 
 std::optional<Refusal> RefuseRead(const AtomicRead& read, const RequestLimits& limits) {
+  if (read.ranges.size() > kMaxRanges) {
+    return BadRequest("ranges",
+                      fmt::format("a read reserves at most {} ranges; use fewer and wider "
+                                  "ones",
+                                  kMaxRanges));
+  }
   std::set<std::string_view> distinct;
   for (const std::string& key : read.keys) {
     if (auto refusal = RefuseKey(key, limits)) return OfKey(key, *std::move(refusal));
@@ -162,9 +189,11 @@ std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topolo
   const bool has_items = prepare != nullptr || std::holds_alternative<Hold>(errand.step) ||
                          std::holds_alternative<ReadKept>(errand.step);
   const PartitionId home = prepare != nullptr ? prepare->attempt.home : errand.partition;
+  const bool may_append =
+      home == errand.partition || partition::IsBroken(partition::AppendRule::kAppliedAtFinish);
   if (std::max(home, errand.partition).value < topology.partitions() &&
-      items.size() <= kMaxPortItems && has_items != items.empty() &&
-      std::ranges::all_of(items, is_of_partition)) {
+      (may_append || !errand.items.has_appends()) && items.size() <= kMaxPortItems &&
+      has_items != items.empty() && std::ranges::all_of(items, is_of_partition)) {
     return std::nullopt;
   }
   return BadRequest("errand", "a node sent a malformed step of a transaction; not done");
@@ -346,6 +375,9 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
       return RefuseItems(operation);
     }
     if (const auto* get = std::get_if<GetParts>(&operation)) return RefuseGetParts(*get, limits_);
+    if (const std::string* log = EventLogOf(operation)) {
+      return RefuseLogName(*log, *context_.topology, limits_);
+    }
     const auto* count = std::get_if<CountReplicas>(&operation);
     if (count != nullptr && count->partition.value >= context_.topology->partitions()) {
       return BadRequest("partition",
@@ -360,6 +392,12 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
     return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
   }
   const partition::Mutation& mutation = command->mutation;
+  const bool has_appends = mutation.has_appends();
+  if (has_appends) {
+    auto refusal = is_forward ? std::nullopt : RefuseAppendsUntilUpgraded(*context_.topology);
+    if (!refusal) refusal = RefuseAppends(mutation, *context_.topology, limits_);
+    if (refusal) return refusal;
+  }
   for (const KeyWrite& write : mutation.writes) {
     auto refusal = RefuseKey(write.key, limits_);
     if (!refusal) {
@@ -367,7 +405,7 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation, bool i
     }
     if (refusal) return command->is_transaction ? OfKey(write.key, *std::move(refusal)) : refusal;
   }
-  if (!mutation.is_batch) return std::nullopt;
+  if (!mutation.is_batch && !has_appends) return std::nullopt;
   if (auto refusal = RefuseItems(operation)) return refusal;
   auto refusal = RefuseBatch(*command, context_.topology->key_placement());
   if (refusal || command->ranges.empty()) return refusal;

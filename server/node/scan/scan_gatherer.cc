@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "common/check.h"
+#include "common/features.h"
 #include "common/key_placement.h"
 #include "server/node/core/shard.h"
 #include "server/node/requests/refusals.h"
@@ -23,9 +24,11 @@ std::optional<PartitionId> OnlyPartitionOf(const ScanQuery& query, const KeyPlac
 
 void AddStamp(const Scan& scan, const topology::Topology& cluster, ScanPage& page) {
   RangeCheck check{.range = scan.query.range.Before(page.next, scan.query.direction),
-                   .cluster = ClusterHash(cluster.cluster_id)};
+                   .cluster = ClusterHash(cluster.cluster_id),
+                   .compares_values = cluster.Permits(Feature::kValueStamps)};
   for (ScanEntry& entry : page.entries) {
-    check.expected[cluster.key_placement().PartitionOf(entry.key)].Add(entry.version);
+    AddToDigest(entry, check.compares_values,
+                check.expected[cluster.key_placement().PartitionOf(entry.key)]);
     if (scan.wants_only_keys) entry = {.key = std::move(entry.key)};
   }
   page.stamp = EncodeStamp(check);
@@ -39,6 +42,9 @@ bool NeedsBounds(const Scan& scan) {
 
 void PrepareForClient(Scan scan, const topology::Topology& cluster, ScanPage& page) {
   if (scan.wants_stamp) AddStamp(scan, cluster, page);
+  if (scan.query.want == ScanWant::kHeads) {
+    for (ScanEntry& entry : page.entries) entry.value_hash.reset();  // Only stamps need it.
+  }
   page.is_of_snapshot = std::holds_alternative<RangeSnapshot>(scan.query.view);
   page.is_atomic = NeedsBounds(scan) ? page.is_atomic : scan.wants_proof;
   page.direction = scan.query.direction;

@@ -11,6 +11,7 @@
 
 #include "common/check.h"
 #include "server/node/requests/refusals.h"
+#include "server/partition/append.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -104,7 +105,8 @@ std::optional<Refusal> Coordinator::RefuseMore(PartitionId home) const {
 
 // A home whose keys are free need not prepare, which spares an entry. Only a first attempt tries
 // that: an intent keeps a request's place among others that want the same keys. While ranges are
-// checked, all keys must be locked.
+// checked, all keys must be locked. Otherwise appends are never prepared, because one lock on a
+// counter would make all later appends prepare too, one after another.
 void Coordinator::Begin(Ticket ticket, Request& request,
                         std::map<PartitionId, partition::Mutation> parts) {
   const PartitionId home = request.partition;
@@ -114,7 +116,12 @@ void Coordinator::Begin(Ticket ticket, Request& request,
   const bool must_lock =
       !RangesOf(request.operation).empty() &&
       (parts.size() == 1 || !partition::IsBroken(partition::RangeRule::kHomeDoesNotPrepare));
-  if (is_first && !must_lock && writes_.IsUnhindered(request, parts.at(home))) {
+  if (parts.size() > 1 &&
+      (!must_lock || partition::IsBroken(partition::AppendRule::kCheckLeavesCounter))) {
+    running.appends = partition::TakeAppends(parts.at(home));
+  }
+  if (parts.at(home).writes.empty() ||
+      (is_first && !must_lock && writes_.IsUnhindered(request, parts.at(home)))) {
     running.unprepared = std::move(parts.extract(home).mapped());
   }
   const Attempt attempt{home, shard_.router.AppliedOf(home), ++last_number_};
@@ -164,11 +171,42 @@ void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandRe
 void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request) {
   if (ChecksRanges(request) && !running->second.is_checked) return CheckRanges(running, request);
   std::optional<partition::Mutation>& items = running->second.unprepared;
-  if (!items || partition::IsBroken(partition::TransactionRule::kDecideIgnoresHolds) ||
-      writes_.IsUnhindered(request, *items)) {
-    return Decide(running, {});
+  if (items && !items->writes.empty() && !writes_.IsUnhindered(request, *items) &&
+      !partition::IsBroken(partition::TransactionRule::kDecideIgnoresHolds)) {
+    return Prepare(running, running->first.home, *std::exchange(items, std::nullopt));
   }
-  Prepare(running, running->first.home, *std::exchange(items, std::nullopt));
+  const partition::Mutation& appends = running->second.appends;
+  const bool must_wait = !appends.writes.empty() && shard_.Reigns(running->first.home) &&
+                         !writes_.IsUnhindered(request, appends) &&
+                         !partition::IsBroken(partition::AppendRule::kDecideSkipsQueue);
+  must_wait ? AwaitTurn(running, request) : Decide(running, {});
+}
+
+// The Decide queues like a write, with the age of its transaction. The attempt still yields to
+// older ones meanwhile, so no cycle of waits lasts.
+void Coordinator::AwaitTurn(Attempts::iterator running, const Request& request) {
+  auto& [attempt, state] = *running;
+  std::vector<KeyWrite> items = state.appends.writes;
+  if (state.unprepared) std::ranges::copy(state.unprepared->writes, std::back_inserter(items));
+  Claim claim = Claim::Of(Claim::Kind::kWrite, items);
+  claim.attempt = attempt;
+  state.turn = {request.age, state.ticket};
+  shard_.locks.Enqueue(attempt.home, state.ticket, std::move(claim));
+}
+
+void Coordinator::OnTurn(Ticket ticket) {
+  const Request& request = shard_.RequestOf(ticket);
+  const auto running =
+      attempts_.find(shard_.locks.Find(request.partition, {request.age, ticket})->attempt);
+  KVD_CHECK(running != attempts_.end(), "an attempt that ends leaves the queue");
+  LeaveQueue(running);
+  writes_.Admits(ticket, request, running->second.appends) ? Decide(running, {}) : Abort(running);
+}
+
+void Coordinator::LeaveQueue(Attempts::iterator running) {
+  if (const auto place = std::exchange(running->second.turn, std::nullopt)) {
+    shard_.locks.Remove(running->first.home, *place);
+  }
 }
 
 // The moment of the transaction is that of this check: its keys are locked, so their conditions
@@ -179,9 +217,10 @@ void Coordinator::CheckRanges(Attempts::iterator running, const Request& request
   auto done = [this, attempt](RangeCheckPurpose::Outcome outcome) {
     OnChecked(attempt, std::move(outcome));
   };
+  const auto& command = std::get<Command>(request.operation);
+  const RangeCheckPurpose::Checker checker{request.age, attempt, command.reservation.stamp != 0};
   running->second.check =
-      barrier_.Start(std::make_unique<RangeCheckPurpose>(shard_, RangesOf(request.operation),
-                                                         request.age, attempt, done),
+      barrier_.Start(std::make_unique<RangeCheckPurpose>(shard_, command.ranges, checker, done),
                      shard_.DeadlineOfErrands(request));
 }
 
@@ -227,7 +266,14 @@ void Coordinator::Decide(Attempts::iterator running, partition::Decision decisio
   if (commits) {
     KVD_CHECK_OP(==, state.votes.size(), state.partitions.size());
     entry.votes = state.votes;
-    items = own != nullptr ? own->Names() : std::move(state.unprepared).value_or(items);
+    partition::Mutation others =
+        own != nullptr ? own->Names() : std::move(state.unprepared).value_or(items);
+    items = std::move(state.appends);
+    std::ranges::move(others.writes, std::back_inserter(items.writes));
+    if (own != nullptr) {
+      entry.decision.bytes = partition::PreparedPositions(
+          WritesOf(shard_.RequestOf(state.ticket).operation), own->items);
+    }
   }
   const Index index = writes_.Decide(state.ticket, std::move(entry), std::move(items));
   if (index != 0 && own != nullptr) state.partitions.erase(home);
@@ -267,6 +313,7 @@ void Coordinator::Abort(Attempts::iterator running) {
             fmt::format("attempt {} of partition {} has not committed", attempt.number,
                         attempt.home.value));
   running->second.state = State::kAborting;
+  LeaveQueue(running);
   if (running->second.check) barrier_.Cancel(*running->second.check);
   if (running->second.partitions.empty()) return End(running);
   for (const PartitionId partition : running->second.partitions) {
@@ -285,6 +332,7 @@ void Coordinator::OnAborted(const Attempt& attempt, PartitionId partition) {
 
 void Coordinator::End(Attempts::iterator running) {
   const std::vector<Ticket> next = std::move(running->second.next);
+  LeaveQueue(running);
   if (running->second.check) barrier_.Cancel(*running->second.check);
   attempts_.erase(running);
   for (const Ticket ticket : next) shard_.router.RouteElsewhere(ticket, shard_.context.now);
@@ -307,6 +355,8 @@ TxnStatus Coordinator::Answer(const Ask& question) {
     ++yields_;
     running->second.next.push_back(running->second.ticket);
     Abort(running);
+  } else if (running->second.turn && shard_.Find(running->second.ticket) == nullptr) {
+    Abort(running);  // The request has timed out or was refused in the queue.
   }
   return Pending{};
 }
@@ -317,7 +367,9 @@ void Coordinator::OnOwnershipLost(PartitionId home) {
   for (auto at = attempts_.lower_bound({home}); at != attempts_.end() && at->first.home == home;
        at = attempts_.lower_bound({home})) {
     Running& running = at->second;
-    if (running.state == State::kPreparing) running.next.push_back(running.ticket);
+    // A request whose claim is gone was refused, or was routed again when the queue was cleared.
+    const bool has_left = running.turn && shard_.locks.Find(home, *running.turn) == nullptr;
+    if (running.state == State::kPreparing && !has_left) running.next.push_back(running.ticket);
     for (const PartitionId partition : running.partitions) {
       if (aborts) shard_.SendAndForget({partition, partition::Finish{at->first}});
     }

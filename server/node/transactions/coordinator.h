@@ -34,6 +34,9 @@ class Coordinator final : public Executor {
   void Execute(Ticket ticket, Request& request) override;
   void OnReplicaRemoved(PartitionId partition) override { OnOwnershipLost(partition); }
 
+  // Takes the turn of a Decide that has waited for the counters of its appends.
+  void OnTurn(Ticket ticket);
+
   // Answers an Ask. REQUIRES: this node reigns over the attempt's home.
   [[nodiscard]] TxnStatus Answer(const Ask& question);
 
@@ -45,7 +48,7 @@ class Coordinator final : public Executor {
 
  private:
   enum class State : uint8_t {
-    kPreparing,  // Votes are missing, or ranges are being checked. Either other state may follow.
+    kPreparing,  // It waits for votes, a range check or a turn. Either other state may follow.
     kDeciding,   // The commit is proposed. kAborting follows if its entry does not commit it.
     kAborting,   // The intents are being removed.
   };
@@ -59,7 +62,9 @@ class Coordinator final : public Executor {
     std::vector<partition::Vote> votes = {};
     std::optional<partition::Mutation> unprepared = {};  // The home's items, kept for the Decide.
     Index decide = 0;                                    // The entry that proposes the commit.
-    std::optional<BarrierId> check = {};                 // Set once the ranges are being checked.
+    partition::Mutation appends = {};  // Those that go into the Decide without being prepared.
+    std::optional<LockTable::Place> turn = {};  // Set while the Decide waits in the home's queue.
+    std::optional<BarrierId> check = {};        // Set once the ranges are being checked.
     bool is_checked = false;
     std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
 
@@ -73,6 +78,8 @@ class Coordinator final : public Executor {
   void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
   void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
+  void AwaitTurn(Attempts::iterator running, const Request& request);
+  void LeaveQueue(Attempts::iterator running);
   void CheckRanges(Attempts::iterator running, const Request& request);
   void OnChecked(const Attempt& attempt, RangeCheckPurpose::Outcome outcome);
   void Decide(Attempts::iterator running, partition::Decision decision);

@@ -57,10 +57,17 @@ void TransactionService::OnReplicaRemoved(PartitionId partition) {
 
 void TransactionService::Settle() {
   for (const auto [kind, ticket] : shard_.locks.TakeTurns()) {
-    if (kind == Claim::Kind::kWrite) writes_.OnTurn(ticket);
-    if (kind == Claim::Kind::kPrepare) participant_.OnTurn(ticket);
-    if (kind == Claim::Kind::kHold || kind == Claim::Kind::kReservation) holds_.OnTurn(ticket);
-    if (kind == Claim::Kind::kRangeHold) range_holds_.OnTurn(ticket);
+    if (kind == Claim::Kind::kScan) continue;  // ScanExecutor looks at its claims itself.
+    const Operation& operation = shard_.RequestOf(ticket).operation;
+    if (kind == Claim::Kind::kWrite) {
+      std::get<Command>(operation).is_transaction ? coordinator_.OnTurn(ticket)
+                                                  : writes_.OnTurn(ticket);
+    } else if (kind == Claim::Kind::kPrepare) {
+      participant_.OnTurn(ticket);
+    } else {
+      const bool is_of_keys = std::holds_alternative<Hold>(std::get<Errand>(operation).step);
+      is_of_keys ? holds_.OnTurn(ticket) : range_holds_.OnTurn(ticket);
+    }
   }
   range_holds_.StartReads();
   for (const Ask& question : shard_.locks.TakeQuestions()) participant_.AskHome(question);
@@ -97,7 +104,7 @@ void TransactionService::RefuseHopeless() {
     Refusal refusal = Busy(*request);
     refusal.retry_after = shard_.routes.majority_timeout();
     shard_.locks.Remove(partition, place);
-    shard_.Reply(place.second, std::move(refusal));
+    writes_.Refuse(place.second, *request, std::move(refusal));
   }
 }
 

@@ -27,8 +27,8 @@ LanePtr MakeLane(WatchPoll poll, WatchId only_for) {
   name.Reserve(cursors.size() + reigns.size() + poll.query.key.size() + 40);
   name.U64(only_for.value).U64(static_cast<uint64_t>(poll.wait.count()));
   name.U64(poll.snapshot.value_or(0));
-  for (const bool flag :
-       {poll.query.is_prefix, poll.query.omit_values, poll.confirm, poll.catch_up, poll.strict}) {
+  for (const bool flag : {poll.query.is_prefix, poll.query.omit_values, poll.query.with_events,
+                          poll.confirm, poll.catch_up, poll.strict}) {
     name.U8(flag ? 1 : 0);
   }
   name.String(poll.query.key).Raw(cursors).Raw(reigns);

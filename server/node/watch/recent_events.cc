@@ -22,7 +22,8 @@ bool AddEvents(const EventBatch& batch, const WatchPoll& poll, WatchCursor& curs
     const size_t before = events.size();
     uint64_t after = bytes;
     for (; event && event->version == entry; event = reader.Next()) {
-      if (!poll.query.Matches(event->key)) continue;
+      const bool is_put = event->kind == WatchEvent::Kind::kPut;
+      if (!(is_put ? poll.query.WantsPutOf(event->key) : poll.query.Matches(event->key))) continue;
       events.push_back({.kind = event->kind,
                         .partition = cursor.partition,
                         .version = entry,

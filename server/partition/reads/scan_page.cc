@@ -4,6 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "common/bytes.h"
+#include "common/hash.h"
+
 namespace kvd::partition {
 namespace {
 
@@ -31,6 +34,15 @@ void PinIndex(ReadView& view, Index index) {
 std::span<const Index> CommittedVotesOf(const ReadView& view) {
   if (const auto* cut = std::get_if<BackupCut>(&view)) return cut->committed;
   return {};
+}
+
+void AddToDigest(const ScanEntry& entry, bool compares_values, RangeDigest& digest) {
+  if (!compares_values ||
+      !IsComparedByValue(entry.expires_at, entry.value_bytes, entry.has_parts)) {
+    return digest.Add(entry.version);
+  }
+  const uint64_t value_hash = entry.value_hash ? *entry.value_hash : Hash64(entry.value);
+  digest.AddHash(Hash64(ByteWriter().U64(value_hash).Raw(entry.key).bytes()));
 }
 
 uint64_t ScanPage::bytes() const {

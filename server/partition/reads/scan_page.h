@@ -15,6 +15,7 @@
 #include "common/key_range.h"
 #include "common/parts.h"
 #include "common/types.h"
+#include "server/partition/range_check.h"
 
 namespace kvd::partition {
 
@@ -125,11 +126,16 @@ struct ScanEntry {
   uint64_t value_bytes = 0;
   UnixMillis expires_at = 0;   // When the key expires; 0: never.
   uint64_t expires_in_ms = 0;  // Time left; at least 1 if the key expires. 0 in a snapshot scan.
+
+  // Set for a value that a backup knows already, and with kHeads if IsComparedByValue().
   std::optional<uint64_t> value_hash = {};
   bool has_parts = false;
 
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
 };
+
+// Adds a key that was read with kHeads or kValues to the digest of its partition.
+void AddToDigest(const ScanEntry& entry, bool compares_values, RangeDigest& digest);
 
 // One page of results. It holds every key of `partitions` in the range before the bound `next`.
 struct ScanPage {

@@ -85,6 +85,10 @@ ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMil
   entry.expires_at = record.head->expires_at;
   entry.has_parts = record.head->parts != 0;
   if (entry.expires_at != 0) entry.expires_in_ms = std::max(entry.expires_at, time + 1) - time;
+  if (want == ScanWant::kHeads &&
+      IsComparedByValue(entry.expires_at, entry.value_bytes, entry.has_parts)) {
+    entry.value_hash = Hash64(record.value);
+  }
   return entry;
 }
 

@@ -5,9 +5,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "common/event_log.h"
 #include "server/partition/command.h"
+#include "server/partition/reads/appended_events.h"
 #include "server/partition/removals.h"
 #include "server/partition/rules.h"
 #include "server/storage/range_reader.h"
@@ -115,7 +118,9 @@ class CursorReader {
       if (storage::AreEntriesLost(entries.status())) return Restart();
       KVD_RETURN_IF_ERROR(entries.status());
       for (const storage::LogEntry& entry : *entries) {
-        KVD_RETURN_IF_ERROR(ReadEntry(entry));
+        const Status read = ReadEntry(entry);
+        if (read.code() == StatusCode::kOutOfRange) return Restart();
+        KVD_RETURN_IF_ERROR(read);
         if (cursor_.items != 0) return OkStatus();
         cursor_.index = entry.index;
         if (!page_.MayGoOn()) return OkStatus();
@@ -137,8 +142,8 @@ class CursorReader {
     const uint64_t most_bytes = page_.bytes() + kMaxEntryEventBytes;
     for (uint32_t item = reported; item < command.mutation.writes.size(); ++item) {
       const KeyWrite& write = command.mutation.writes[item];
-      const bool is_known = !cursor_.reads_keys() || write.key < cursor_.next;
-      if (!is_known || !page_.query().Matches(write.key)) continue;
+      if (write.is_append()) KVD_RETURN_IF_ERROR(ReadAppended(write.key, entry.index));
+      if (!IsFollowed(write.key)) continue;
       KVD_RETURN_IF_ERROR(ReadWrite(command, write, entry.index));
       if (page_.bytes() <= most_bytes) continue;
       page_.events().pop_back();
@@ -146,6 +151,24 @@ class CursorReader {
       break;
     }
     return OkStatus();
+  }
+
+  // Whether the watcher has to hear of changes of the key. It has yet to read the state of others.
+  [[nodiscard]] bool IsFollowed(std::string_view key) const {
+    return (!cursor_.reads_keys() || key < cursor_.next) && page_.query().Matches(key);
+  }
+
+  // The events of one entry always fit a page, because the Redis port does not append.
+  Status ReadAppended(const std::string& name, Index index) {
+    if (!page_.query().range().Overlaps(EventRange(name)) ||
+        IsBroken(AppendRule::kCatchUpMissesEvents)) {
+      return OkStatus();
+    }
+    AppendedEvents& events =
+        appended_.try_emplace(name, name, cursor_.partition, snapshot_, log_).first->second;
+    return events.Visit(index, [this](const storage::RangeRecord& record) {
+      if (IsFollowed(record.key)) page_.AddPut(cursor_.partition, record);
+    });
   }
 
   // The log does not say whether a write took effect. The snapshot does, if the key is there.
@@ -223,7 +246,8 @@ class CursorReader {
   EventPage& page_;
 
   std::map<std::string, NamedKey> named_;
-  std::optional<Removals> removals_;  // Read when the first absent key is named.
+  std::map<std::string, AppendedEvents> appended_;  // By the name of the event log.
+  std::optional<Removals> removals_;                // Read when the first absent key is named.
 };
 
 // Partitions that are known stay current, and one partition's keys are finished before the next

@@ -7,6 +7,7 @@
 
 #include "common/check.h"
 #include "common/standby_message.h"
+#include "server/partition/append.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
 #include "server/rpc/codec/convert_repair.h"
@@ -180,6 +181,10 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
       return FromProto(*in.mutable_transact());
     case pb::PipelineRequest::Operation::kRead:
       return FromProto(*in.mutable_read());
+    case pb::PipelineRequest::Operation::kReadEvents:
+      return FromProto(*in.mutable_read_events());
+    case pb::PipelineRequest::Operation::kTrimEvents:
+      return FromProto(*in.mutable_trim_events());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
       break;
   }
@@ -259,13 +264,20 @@ void ToProto(node::Answer answer, pb::IncrementResponse& out) {
 void ToProto(node::Answer answer, pb::WriteResponse& out) {
   SetWriteResult(answer, out);
   const auto* written = std::get_if<node::Written>(&answer.result);
-  if (written != nullptr && written->number) out.set_sum(*written->number);
+  if (written == nullptr) return;
+  if (written->number) out.set_sum(*written->number);
+  for (const uint64_t position : partition::DecodePositions(written->bytes))
+    out.set_position(position);
 }
 
 void ToProto(node::Answer answer, pb::BatchResponse& out) {
   SetWriteResult(answer, out);
   auto* mismatch = std::get_if<node::Mismatch>(&answer.result);
   if (mismatch != nullptr) out.set_failed_key(std::move(mismatch->key));
+  if (const auto* written = std::get_if<node::Written>(&answer.result)) {
+    for (const uint64_t position : partition::DecodePositions(written->bytes))
+      out.add_positions(position);
+  }
 }
 
 void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase asked,
@@ -293,6 +305,10 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
       return ToProto(std::move(answer), *out.mutable_transact());
     case pb::PipelineRequest::Operation::kRead:
       return ToProto(std::move(answer), *out.mutable_read());
+    case pb::PipelineRequest::Operation::kReadEvents:
+      return ToProto(std::move(answer), *out.mutable_read_events());
+    case pb::PipelineRequest::Operation::kTrimEvents:
+      return ToProto(std::move(answer), *out.mutable_trim_events());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
       break;
   }

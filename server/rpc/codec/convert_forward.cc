@@ -42,7 +42,8 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   Asked asked = FromProto(*in.mutable_request());
   auto* operation = std::get_if<node::Operation>(&asked);
   if (operation == nullptr || node::Validate(*operation)) return std::nullopt;
-  if (!RangesOf(*operation).empty()) return std::nullopt;  // They travel beside the request.
+  if (EventLogOf(*operation) != nullptr) return std::nullopt;  // Only its subrequests.
+  if (!RangesOf(*operation).empty()) return std::nullopt;      // They travel beside the request.
   return std::move(*operation);
 }
 
@@ -64,6 +65,8 @@ struct WriteOperation {
   void operator()(node::AtomicRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
   void operator()(node::Cut&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
   void operator()(node::RangeRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
+  void operator()(node::EventLogRead&) const { KVD_UNREACHABLE("only its parts are forwarded"); }
+  void operator()(node::EventLogTrim&) const { KVD_UNREACHABLE("only its parts are forwarded"); }
   void operator()(node::Get& get) const {
     out.set_cached_version(get.cached);
     Write(std::move(get), *out.mutable_request());
@@ -116,6 +119,10 @@ struct WriteResult {
   void operator()(const node::Values&) const { KVD_UNREACHABLE("a read is not forwarded"); }
   void operator()(const node::CutTokens&) const { KVD_UNREACHABLE("a cut is not forwarded"); }
   void operator()(const node::RangesRead&) const { KVD_UNREACHABLE("ranges are not forwarded"); }
+  void operator()(const node::EventLogPage&) const { KVD_UNREACHABLE("events are not forwarded"); }
+  void operator()(const node::EventLogTrimmed&) const {
+    KVD_UNREACHABLE("a trim is not forwarded");
+  }
 };
 
 std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {

@@ -97,7 +97,7 @@ std::optional<node::Errand> ReadRangeHold(PartitionId partition, ErrandProto::Ra
   for (ErrandProto::RangeHold::Range& range : *in.mutable_ranges()) {
     KeyRange keys{std::move(*range.mutable_start()), std::move(*range.mutable_end())};
     if (keys.empty() || range.max_keys() - 1 > node::kMaxCheckedKeys) return std::nullopt;
-    hold.ranges.push_back({std::move(keys), range.max_keys()});
+    hold.ranges.push_back({std::move(keys), range.max_keys(), range.compares_values()});
   }
   return node::Errand{partition, std::move(hold)};
 }
@@ -143,11 +143,12 @@ struct StepWriter {
     WriteField(in.age, hold.mutable_age());
     hold.set_purpose(
         static_cast<ErrandProto::RangeHold::Purpose>(static_cast<int>(in.purpose) + 1));
-    for (const auto& [keys, max_keys] : in.ranges) {
+    for (const auto& [keys, max_keys, compares_values] : in.ranges) {
       ErrandProto::RangeHold::Range& range = *hold.add_ranges();
       range.set_start(keys.start);
       range.set_end(keys.end);
       range.set_max_keys(max_keys);
+      range.set_compares_values(compares_values);
     }
     if (in.attempt.number != 0) WriteField(in.attempt, hold.mutable_attempt());
     hold.set_is_alone(in.is_alone);
@@ -164,6 +165,7 @@ struct StepWriter {
     WriteField(in.age, out.mutable_release()->mutable_age());
     WriteField(in.grant, out.mutable_release()->mutable_grant());
     out.mutable_release()->set_keeps(in.keeps);
+    out.mutable_release()->set_spares_reservations(in.spares_reservations);
   }
   void operator()(const partition::Mark& in) const { out.set_mark(in.cut); }
   void operator()(const node::Resume& in) const {
@@ -287,6 +289,12 @@ Asked FromProto(pb::ReadRequest& in) {
                         .accepts_pieces = in.accepts_pieces(),
                         .snapshot = std::move(*in.mutable_snapshot())};
   for (std::string& key : *in.mutable_keys()) read.keys.push_back(std::move(key));
+  if ((!read.reserves && read.reservation.stamp == 0) || !read.snapshot.empty()) return read;
+  if (auto refusal = ReadRanges(in.ranges().begin(), in.ranges().end(), read.ranges)) {
+    return *std::move(refusal);
+  }
+  std::erase_if(read.ranges, [](const node::RangeCheck& each) { return each.range.empty(); });
+  read.excludes_writers = in.excludes_writers();
   return read;
 }
 
@@ -305,6 +313,7 @@ void ToProto(node::Answer answer, pb::TransactResponse& out) {
   out.set_written(batch.written());
   if (batch.has_actual_version()) out.set_actual_version(batch.actual_version());
   out.set_failed_key(batch.failed_key());
+  *out.mutable_positions() = batch.positions();
   *out.mutable_served() = batch.served();
   if (batch.actual_version() == partition::kRangeChanged) SetFailedRange(batch.failed_key(), out);
 }
@@ -374,7 +383,8 @@ std::optional<node::Errand> ReadErrand(PartitionId partition, ErrandProto& in) {
       return ReadHold(partition, *in.mutable_hold());
     case ErrandProto::kRelease:
       return errand(node::Release{ReadField(in.release().age()), ReadField(in.release().grant()),
-                                  in.release().keeps(), in.release().snapshot()});
+                                  in.release().keeps(), in.release().snapshot(),
+                                  in.release().spares_reservations()});
     case ErrandProto::kRangeHold:
       return ReadRangeHold(partition, *in.mutable_range_hold());
     case ErrandProto::kReadKept: {
@@ -407,7 +417,7 @@ node::Held ReadHeld(peer_pb::Held& in) {
                   .time = in.time_ms(),
                   .snapshot = in.snapshot()};
   for (const auto& digest : in.digests())
-    held.digests.push_back({digest.keys(), digest.highest_version()});
+    held.digests.push_back({digest.keys(), digest.highest_version(), digest.values()});
   for (auto& value : *in.mutable_values()) held.values.push_back(ReadFound(value));
   for (const auto& vote : in.votes())
     held.votes.push_back({PartitionId{vote.partition()}, vote.index()});
@@ -428,6 +438,7 @@ void WriteHeld(node::Held in, peer_pb::Held& out) {
     peer_pb::Held::Digest& written = *out.add_digests();
     written.set_keys(digest.keys);
     written.set_highest_version(digest.highest);
+    written.set_values(digest.values);
   }
   for (const partition::Vote& vote : in.votes) {
     peer_pb::Held::Vote& written = *out.add_votes();

@@ -72,6 +72,9 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
   if (!is_prefix && !in.prefix().empty()) {
     return BadRequest("key", "a watch has a prefix or a key, not both");
   }
+  if (is_prefix && in.with_events()) {
+    return BadRequest("with_events", "with_events needs the name of an event log; give it as key");
+  }
   if (in.progress_ms() != 0 && in.progress_ms() < kLeastProgressMs) {
     return BadRequest("progress_ms", "progress_ms is below 100; give more, or 0 for a minute");
   }
@@ -81,7 +84,8 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
   node::WatchRequest request{
       .query = {.key = std::move(is_prefix ? *in.mutable_prefix() : *in.mutable_key()),
                 .is_prefix = is_prefix,
-                .omit_values = in.omit_values()},
+                .omit_values = in.omit_values(),
+                .with_events = in.with_events()},
       .from_now = in.from() == pb::WatchRequest::FROM_NOW,
       .resume = std::move(*in.mutable_resume()),
       .strict = in.strict(),
@@ -119,7 +123,7 @@ std::optional<node::WatchPoll> ReadWatch(const peer_pb::WatchPoll& in) {
   auto cursors = ReadCursors(in);
   if (!cursors) return std::nullopt;
   return node::WatchPoll{
-      .query = {in.key(), in.is_prefix(), in.omit_values()},
+      .query = {in.key(), in.is_prefix(), in.omit_values(), in.with_events()},
       .cursors = *std::move(cursors),
       .max_bytes = in.max_bytes(),
       .confirm = in.confirm(),
@@ -133,6 +137,7 @@ void WriteWatch(const node::WatchPoll& in, peer_pb::WatchPoll& out) {
   out.set_key(in.query.key);
   out.set_is_prefix(in.query.is_prefix);
   out.set_omit_values(in.query.omit_values);
+  out.set_with_events(in.query.with_events);
   out.set_cursors(partition::EncodeCursors(in.cursors));
   out.set_reigns(partition::EncodeReigns(in.cursors));
   out.set_max_bytes(in.max_bytes);

@@ -1,8 +1,11 @@
 #include "server/rpc/codec/convert_write.h"
 
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/check.h"
+#include "server/partition/append.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_parts.h"
 
@@ -42,6 +45,10 @@ bool ReadAction(pb::KeyWrite& in, KeyWrite& out) {
     case pb::KeyWrite::kDraft:
       out.action = KeyWrite::Action::kDraft;
       return true;
+    case pb::KeyWrite::kAppend:
+      out.action = KeyWrite::Action::kAppend;
+      for (const std::string& value : in.append().values()) partition::AddEvent(value, out);
+      return true;
     case pb::KeyWrite::ACTION_NOT_SET:
       break;
   }
@@ -77,6 +84,11 @@ void WriteAction(KeyWrite& in, pb::KeyWrite& out) {
       return out.mutable_touch()->set_if_end(static_cast<pb::KeyWrite::Touch::IfEnd>(in.if_expiry));
     case KeyWrite::Action::kCheck:
       out.mutable_check();
+      return;
+    case KeyWrite::Action::kAppend:
+      for (const std::string_view value : partition::EventsOf(in)) {
+        out.mutable_append()->add_values(value.data(), value.size());
+      }
       return;
     case KeyWrite::Action::kExpire:
       KVD_UNREACHABLE("only an owner lets keys expire, so that is never forwarded");

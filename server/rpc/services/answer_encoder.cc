@@ -18,7 +18,8 @@ void AnswerEncoder::Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answ
   auto& answer = *response_->add_answers();
   fill(answer);
   constexpr uint64_t kAnswerOverhead = 32;
-  const bool may_be_large = answer.has_scan() || answer.has_read() || answer.has_refusal();
+  const bool may_be_large =
+      answer.has_scan() || answer.has_read() || answer.has_read_events() || answer.has_refusal();
   bytes_ += kAnswerOverhead + (may_be_large ? answer.ByteSizeLong() : answer.get().value().size());
   share_.Add(std::move(share));
 }

@@ -32,6 +32,8 @@ void KvService::StartUnaryCalls(ClientPort& port) {
   ServeOperation<pb::TransactRequest, pb::TransactResponse>(service_, "Transact", port);
   ServeOperation<pb::ReadRequest, pb::ReadResponse>(service_, "Read", port);
   ServeOperation<pb::ReadPartsRequest, pb::ReadPartsResponse>(service_, "ReadParts", port);
+  ServeOperation<pb::ReadEventsRequest, pb::ReadEventsResponse>(service_, "ReadEvents", port);
+  ServeOperation<pb::TrimEventsRequest, pb::TrimEventsResponse>(service_, "TrimEvents", port);
   ServeOperation<pb::CutRequest, pb::CutResponse>(service_, "Cut", port);
   ServeOperation<pb::SnapshotRequest, pb::SnapshotResponse>(service_, "Snapshot", port);
 }
