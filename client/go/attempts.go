@@ -38,7 +38,12 @@ type operation struct {
 	commit   *pb.TransactRequest // Set if Settle is to repeat the write.
 	snapshot *snapshotCall       // Instead of request.
 	advice   string              // What to do after an unknown outcome, if not to repeat the id.
+
+	positions *map[string]uint64 // See WithPositions.
 }
+
+// writes says whether an attempt without an answer leaves the outcome unknown.
+func (op operation) writes() bool { return op.id != nil || op.request.GetTrimEvents() != nil }
 
 // attempts decides whether, where and when an operation is sent again, and how it fails.
 type attempts struct {
@@ -66,7 +71,8 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 	a := attempts{operation: op, client: c, began: time.Now(), deadline: c.deadline(ctx),
 		limit: firstLimit, pause: firstPause}
 	if op.request.GetScan() != nil || op.snapshot != nil || hasRanges(op.request.GetTransact()) ||
-		len(op.request.GetRead().GetKeys()) > mostItems {
+		len(op.request.GetRead().GetKeys()) > mostItems ||
+		op.request.GetReadEvents() != nil || op.request.GetTrimEvents() != nil {
 		a.limit *= pageFactor
 	} else if op.request.GetRead().GetReserve() {
 		a.limit *= reserveFactor
@@ -105,7 +111,7 @@ func (a *attempts) ownsID() bool { return a.id != nil && !a.isRepeat }
 
 func (a *attempts) mayGoOn(ctx context.Context) bool {
 	least := time.Duration(0)
-	if a.id != nil && a.refusal != nil && !a.unanswered {
+	if a.writes() && a.refusal != nil && !a.unanswered {
 		least = leastTime
 	}
 	return !a.isFinal && time.Until(a.deadline) > least && a.client.interrupted(ctx) == nil
@@ -174,18 +180,22 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 	if err == nil {
 		err = checkAnswer(a.request, answer, at.address)
 	}
-	if err != nil && a.id != nil && wasSent && as[*RefusedError](err) == nil {
+	if err != nil && a.writes() && wasSent && as[*RefusedError](err) == nil {
 		a.unanswered = true
 	}
 	return answer, err
 }
 
-// checkAnswer keeps a faulty answer from being read as an absent key or a failed condition.
+// checkAnswer keeps a faulty answer from being read as an absent key or a failed condition,
+// and from making a reader skip events.
 func checkAnswer(r *request, a *answer, endpoint string) error {
 	keys, values := len(r.GetRead().GetKeys()), len(a.GetRead().GetValues())
 	fits := values == keys
 	if len(a.GetRead().GetSnapshot()) > 0 { // Further pieces follow.
 		fits = r.GetRead().GetAcceptsPieces() && values > 0 && values < keys
+	}
+	if read := r.GetReadEvents(); read != nil {
+		fits = continuesLog(read, a.GetReadEvents())
 	}
 	if a.Result == nil || !fits {
 		return errorf(ErrUnreachable, "%s answered something that does not fit", endpoint)
@@ -270,7 +280,7 @@ func (a *attempts) conclude(ctx context.Context) error {
 		if wasRefused {
 			unknown.why, unknown.cause = a.last.Error()+", but it was sent before", nil
 		}
-		if !isForgotten {
+		if a.id != nil && !isForgotten {
 			unknown.RequestID = formatRequestID(a.id)
 		}
 		return unknown

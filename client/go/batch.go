@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
 // Batch applies all items or none, and returns the version of the keys that it wrote. The keys
-// must be in one partition, so give them one {tag}. Its only option is [WithRequestID].
+// must be in one partition, so give them one {tag}. Its options are [WithRequestID] and
+// [WithPositions].
 func (c *Client) Batch(ctx context.Context, items []Item, options ...WriteOption) (
 	version uint64, err error) {
 	return c.batch(ctx, "batch", items, options)
@@ -27,6 +29,8 @@ func (c *Client) batch(ctx context.Context, name string, items []Item, options [
 	result := answer.GetBatch()
 	if err == nil && !result.GetWritten() {
 		err = &ConditionError{string(result.GetFailedKey()), result.GetActualVersion()}
+	} else if err == nil {
+		op.reportPositions(encoded, result.Positions)
 	}
 	return result.GetVersion(), err
 }
@@ -47,6 +51,8 @@ func (c *Client) commit(ctx context.Context, op operation, commit *pb.TransactRe
 		err = &RangeError{string(result.GetFailedKey())}
 	} else if err == nil && !result.GetWritten() {
 		err = &ConditionError{string(result.GetFailedKey()), result.GetActualVersion()}
+	} else if err == nil {
+		op.reportPositions(commit.Items, result.Positions)
 	}
 	return err
 }
@@ -60,6 +66,7 @@ func newBatch(name string, items []Item, options []WriteOption) (
 	operation, []*pb.BatchItem, error) {
 	whole := newItem("", &pb.KeyWrite{}, options)
 	op, idErr := newWrite(name, whole)
+	op.positions = whole.positions
 	if whole.err != nil || !whole.isPlain() || whole.write.IfVersion != nil {
 		return op, nil, invalid("a %s takes no condition or expiry; give it to an item", name)
 	}
@@ -67,11 +74,13 @@ func newBatch(name string, items []Item, options []WriteOption) (
 	return op, encoded, cmp.Or(err, idErr)
 }
 
+// encodeItems puts the appends first, so that the partition of their logs decides, and the ranges
+// last.
 func encodeItems(name string, items []Item) (encoded []*pb.BatchItem, _ error) {
 	if len(items) == 0 {
 		return nil, invalid("the %s is empty; it has 1 operation to %d", name, mostItems)
 	}
-	var ranges []*pb.BatchItem
+	var appends, ranges []*pb.BatchItem
 	size := 0
 	for _, item := range items {
 		if item.ofRange != nil {
@@ -87,20 +96,23 @@ func encodeItems(name string, items []Item) (encoded []*pb.BatchItem, _ error) {
 		if item.requestID != nil {
 			err = invalid("an item takes no request id; give it to the %s", name)
 		}
+		if err == nil && item.write.GetAppend() != nil {
+			appends, err = mergeAppend(appends, item)
+		} else if err == nil {
+			encoded = append(encoded, item.encode())
+		}
 		if err != nil {
 			return nil, fmt.Errorf("key %s of the %s: %w", quote(item.key), name, err)
 		}
-		size += len(item.key) + len(item.write.GetPut().GetValue()) + len(item.write.IfValue)
-		encoded = append(encoded, item.encode())
+		size += item.size()
 	}
-	if len(encoded) > mostItems {
-		return nil, invalid("the %s has %d operations, the limit is %d",
-			name, len(encoded), mostItems)
+	if count := len(items) - len(ranges); count > mostItems {
+		return nil, invalid("the %s has %d operations, the limit is %d", name, count, mostItems)
 	}
 	if size > mostValueBytes {
 		return nil, tooLarge(name, size, mostValueBytes)
 	}
-	return append(encoded, ranges...), nil
+	return slices.Concat(appends, encoded, ranges), nil
 }
 
 func (i Item) encode() *pb.BatchItem {

@@ -25,6 +25,7 @@ type Client struct {
 	calls      *pool
 	renewals   *pool // Keeps the renewals of locks from waiting behind other calls.
 	hot        hotKeys
+	hotRanges  hotKeys // It has the first key of each range.
 	lockQueues lockQueues
 	onAttempt  func(context.Context, Attempt)
 
@@ -52,7 +53,8 @@ func Open(ctx context.Context, options Options) (*Client, error) {
 	c := &Client{timeout: options.Timeout, nodes: nodes, watches: map[*pool]int{},
 		onAttempt: options.OnAttempt, acceptsParts: options.AcceptParts,
 		renewSnapshotsEvery: snapshotRenewalInterval}
-	c.hot.until, c.lockQueues.byKey = map[string]time.Time{}, map[string]*lockQueue{}
+	c.hot.until, c.hotRanges.until = map[string]time.Time{}, map[string]time.Time{}
+	c.lockQueues.byKey = map[string]*lockQueue{}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.calls, c.renewals = newPool(c.life, nodes), newPool(c.life, nodes)
 	return c, nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
@@ -80,6 +81,14 @@ func (e *RefusedError) Error() string { return fmt.Sprintf("%s (%s)", e.Message,
 // Is lets [errors.Is] find [ErrHasParts].
 func (e *RefusedError) Is(target error) bool {
 	return target == ErrHasParts && e.Metadata["field"] == "accepts_parts"
+}
+
+// NextPosition returns the position at which the reader of an event log can go on after
+// [ReasonHistoryLost]. To accept the loss, read again with After(position - 1). Other refusals have
+// no such position.
+func (e *RefusedError) NextPosition() (position uint64, exists bool) {
+	position, err := strconv.ParseUint(e.Metadata["next_position"], 10, 64)
+	return position, err == nil
 }
 
 // An UnknownOutcomeError says that a write may have been applied, or may still be applied. If the

@@ -9,7 +9,8 @@ import (
 
 // An Attempt is one try of a call at one node, for [Options].OnAttempt. It has no keys or values.
 type Attempt struct {
-	// Operation is get, put, delete, increment, touch, batch, transact, read, scan or snapshot.
+	// Operation is get, put, delete, increment, touch, append, batch, transact, read, scan,
+	// snapshot, events or trim.
 	Operation string
 
 	Endpoint string // If no node could be reached, the first endpoint.
@@ -21,7 +22,7 @@ type Attempt struct {
 
 // sentAs has the operations that errors name by their purpose.
 var sentAs = map[string]string{"lock": "put", renewal: "touch", "unlock": "delete",
-	"transaction": "transact", "settle": "transact"}
+	"transaction": "transact", "settle": "transact", "follow": "events"}
 
 func (a *attempts) report(ctx context.Context, at node, began time.Time, err error) {
 	defer func() {

@@ -21,7 +21,8 @@ type Item struct {
 	write     *pb.KeyWrite
 	ofRange   *pb.RangeCheck // Instead of key and write.
 	requestID *string
-	err       error // The first mistake in the options.
+	positions *map[string]uint64 // See WithPositions.
+	err       error              // The first mistake in the options.
 }
 
 // Put returns an item that sets a key. It copies the value.
@@ -178,6 +179,8 @@ func expiry(err error, from *pb.KeyWrite) WriteOption {
 		case i.write.GetTouch() != nil && (from.GetKeepTtl() || from.GetTtlIfNewMs() != 0):
 			return invalid(
 				"a touch cannot keep the end of the key; give it a TTL, an end, or no expiry")
+		case i.write.GetAppend() != nil && (from.GetKeepTtl() || from.GetTtlIfNewMs() != 0):
+			return invalid("an event is always a new key; give the append TTL or ExpiresAt instead")
 		case i.write.Expiry != nil:
 			return invalid("the write has two expiry times; leave one out")
 		}
@@ -198,8 +201,29 @@ func (i Item) isPlain() bool {
 	return i.write.IfValue == nil && i.write.IfExists == nil && i.write.Expiry == nil
 }
 
+func (i Item) hasCondition() bool {
+	return i.write.IfVersion != nil || i.write.IfValue != nil || i.write.IfExists != nil
+}
+
+// value returns what a put or an append stores.
+func (i Item) value() []byte {
+	if events := i.write.GetAppend(); events != nil {
+		return events.Values[0]
+	}
+	return i.write.GetPut().GetValue()
+}
+
+// size returns how much the item counts towards the limit of a batch.
+func (i Item) size() int {
+	size := len(i.key) + len(i.value()) + len(i.write.GetIfValue())
+	if i.write.GetAppend() != nil {
+		size += eventSuffixBytes
+	}
+	return size
+}
+
 func (i Item) check() error {
-	switch size := len(i.write.GetPut().GetValue()); {
+	switch size := len(i.value()); {
 	case i.key == "":
 		return errEmptyKey
 	case i.err != nil:

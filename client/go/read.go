@@ -78,7 +78,8 @@ func onlyAtomicityOf(options []ReadOption) (ReadOption, error) {
 	return atomicityOf(options)
 }
 
-// Limit ends [Client.Scan] or [Client.Count] after so many keys, at least 1.
+// Limit ends [Client.Scan] or [Client.Count] after so many keys, at least 1. It ends
+// [Client.Events] and [Client.Follow] after so many events.
 func Limit(keys int) ReadOption {
 	return ^ReadOption(max(keys, 0)) // Negative, unlike the other options.
 }
@@ -156,7 +157,7 @@ func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) 
 	op := operation{name: "read",
 		request: &request{Request: &pb.PipelineRequest_Operation_Read{Read: read}}}
 	switch {
-	case len(keys) == 0:
+	case len(keys) == 0 && len(read.Ranges) == 0:
 		return &pb.ReadResponse{}, op.failed(c.interrupted(ctx))
 	case len(keys) > mostItems && !read.AcceptsPieces:
 		return nil, op.failed(

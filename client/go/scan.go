@@ -34,6 +34,9 @@ func (r Range) contains(key string) bool {
 	return strings.HasPrefix(key, r.Prefix) && key >= r.Start && (r.End == "" || key < r.End)
 }
 
+// first returns the lowest key that the range can have.
+func (r Range) first() string { return max(r.Prefix, r.Start) }
+
 // through returns the part of the range that a scan has passed with this key.
 func (r Range) through(key string, isReverse bool) Range {
 	if isReverse {

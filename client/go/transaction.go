@@ -15,8 +15,11 @@ const longestConflictPause = 500 * time.Millisecond
 
 // Transact runs a function, and commits its writes if no key or range that it read has changed.
 // Otherwise it runs the function again, so the function must have no other effects. After a
-// conflict, the transactions of a key take turns. If conflicts last until the deadline, it fails
-// with [ReasonOverloaded].
+// conflict, the transactions of a key or a range take turns. If conflicts last until the deadline,
+// it fails with [ReasonOverloaded].
+//
+// The renewal of a key with a TTL is no conflict, if the key has at most 4 KiB and the function has
+// only read it.
 //
 // An error or a panic of the function drops its writes, and is passed on. But separate reads may
 // see different moments, so Transact confirms them first. A changed key is a conflict. If they
@@ -48,8 +51,10 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 		}
 		took := time.Since(began) - reservation.waited
 		pause := rand.N(min(took<<min(runs-1, 3), longestConflictPause) + 1)
-		if !conflict.isOfRange && reservation.expect(keysOf(tx.read)) {
+		if reservation.expect(ctx, keysOf(tx.read), tx.asked, conflict.isOfRange) {
 			pause = 0
+		} else {
+			tx.release() // Nobody is to wait for this call while it pauses.
 		}
 		// A commit that is cut short would have an unknown outcome.
 		if pause+2*took+leastTime >= time.Until(deadline) {
@@ -64,7 +69,7 @@ func (c *Client) Transact(ctx context.Context, function func(*Tx) error) error {
 type conflictError struct {
 	key        string
 	isAtCommit bool
-	isOfRange  bool // Then key is its start. Ranges have no reservations.
+	isOfRange  bool // Then key is its start.
 }
 
 func (e conflictError) Error() string { return "key " + quote(e.key) + " has changed" }

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
 func panicOf(function func()) (cause any) {
@@ -221,4 +223,109 @@ func TestHotKeysAreBoundedInNumberAndTime(t *testing.T) {
 	equal(t, len(hot.until), mostHotKeys)
 	equal(t, hot.hasAny([]string{"1999"}, now), true)
 	equal(t, hot.hasAny([]string{"1999"}, now.Add(hotFor)), false)
+}
+
+func TestValuesReplaceVersionsOnlyAsFarAsTheCommitHasRoom(t *testing.T) {
+	tx := newTx(ctx, &reservation{})
+	for key, size := range map[string]int{"a": 4096, "b": 4096, "c": 0, "d": 4097} {
+		tx.fetched[key] = &pb.GetResponse{Found: true, Version: 1, Value: make([]byte, size),
+			ExpiresAtMs: new(uint64(1))}
+		tx.read[key] = tx.fetched[key]
+	}
+	tx.Put("e", make([]byte, mostValueBytes-5000))
+	var byValue []string
+	for _, item := range must(encodeItems("transaction", tx.items(false))) {
+		if w := item.GetWrite(); w.GetIfValue() != nil && w.IfVersion == nil {
+			byValue = append(byValue, string(item.Key))
+		}
+	}
+	equal(t, byValue, []string{"a", "c"})
+}
+
+func TestARenewalIsNoConflictForARunWhoseValuesExceedOneRead(t *testing.T) {
+	c, prefix := open(t)
+	must(c.Put(ctx, prefix, []byte("member"), TTL(time.Hour)))
+	for i := range 5 {
+		must(c.Put(ctx, fmt.Sprint(prefix, i), make([]byte, 1<<20)))
+	}
+	runs := 0
+	equal(t, c.Transact(ctx, func(tx *Tx) error {
+		runs++
+		must(tx.Get(prefix))
+		must(c.Touch(ctx, prefix, TTL(time.Hour)))
+		for i := range 5 {
+			must(tx.Get(fmt.Sprint(prefix, i)))
+		}
+		return nil
+	}), nil)
+	equal(t, runs, 1)
+}
+
+// openWithBusyRange is like openContended, but so many commits fail at a range. The node refuses to
+// reserve ranges if refusal is not empty.
+func openWithBusyRange(t *testing.T, conflicts int, refusal Reason) (*Client, func() []string) {
+	var mu sync.Mutex
+	var seen []string
+	c := openFake(t, func(r *request) *answer {
+		mu.Lock()
+		defer mu.Unlock()
+		if scan := r.GetScan(); scan != nil {
+			seen = append(seen, fmt.Sprintf("scan %s", scan.Prefix))
+			return &answer{Result: &pb.PipelineResponse_Answer_Scan{
+				Scan: &pb.ScanResponse{Stamp: scan.Prefix}}}
+		}
+		if commit := r.GetTransact(); commit != nil {
+			seen = append(seen, "commit")
+			isWritten := int(commit.RequestId.Sequence) > conflicts // A repetition gets the same answer.
+			return &answer{Result: &pb.PipelineResponse_Answer_Transact{
+				Transact: &pb.TransactResponse{Written: isWritten, RangeFailed: !isWritten}}}
+		}
+		read := r.GetRead()
+		text := map[bool]string{false: "release", true: "reserve"}[read.Reserve]
+		for _, each := range read.Ranges {
+			text += " " + string(each.Prefix)
+		}
+		seen = append(seen, text+map[bool]string{true: " alone"}[read.ExcludesWriters])
+		if refusal != "" {
+			return refuse(refusal, "")
+		}
+		return answerRead(read)
+	})
+	return c, func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Compact(slices.Clone(seen)) // Without the repetitions after a slow answer.
+	}
+}
+
+// scanning returns a function that scans a prefix and writes a key, in each run the next prefix.
+func scanning(prefixes ...string) func(*Tx) error {
+	return func(tx *Tx) error {
+		tx.Scan(Range{Prefix: prefixes[0]})
+		tx.Delete("k")
+		prefixes = prefixes[1:]
+		return nil
+	}
+}
+
+func TestTheSecondConflictAtARangeExcludesItsWriters(t *testing.T) {
+	c, sent := openWithBusyRange(t, 2, "")
+	equal(t, c.Transact(ctx, scanning("p", "p", "p")), nil)
+	equal(t, sent(), []string{"scan p", "commit", "reserve p", "scan p", "commit",
+		"reserve p alone", "scan p", "commit"})
+}
+
+func TestARangeThatTheNextRunDoesNotScanIsReleased(t *testing.T) {
+	want := []string{"scan p", "commit", "reserve p q", "scan q", "commit", "release p"}
+	eventually(t, "the release arrives in the short time that it has", func() bool {
+		c, sent := openWithBusyRange(t, 1, "")
+		equal(t, c.Transact(ctx, scanning("p", "q")), nil)
+		return slices.Equal(sent(), want)
+	})
+}
+
+func TestACallThatMayNotReserveRangesGoesWithout(t *testing.T) {
+	c, sent := openWithBusyRange(t, 2, ReasonNodeTooOld)
+	equal(t, c.Transact(ctx, scanning("p", "p", "p")), nil)
+	equal(t, sent()[2:], []string{"reserve p", "scan p", "commit", "scan p", "commit"})
 }

@@ -24,7 +24,9 @@ type Tx struct {
 	fetched     map[string]*pb.GetResponse // An absent key has version 0.
 	read        map[string]*pb.GetResponse // The part of fetched that the function has seen.
 	written     map[string]Item
+	appended    map[string][]Item // By log.
 	required    map[string]*Lock
+	asked       []Range // The ranges that the function has asked to scan.
 	scans       []scanned
 	stamps      map[string]int // Of all scans, with the number of keys of each.
 	moments     int            // How many calls have filled fetched.
@@ -33,10 +35,10 @@ type Tx struct {
 }
 
 func newTx(ctx context.Context, r *reservation) *Tx {
-	r.isHeld, r.waited = false, 0
+	r.beginRun()
 	return &Tx{client: r.client, ctx: ctx, reservation: r, fetched: map[string]*pb.GetResponse{},
 		read: map[string]*pb.GetResponse{}, written: map[string]Item{},
-		required: map[string]*Lock{}}
+		appended: map[string][]Item{}, required: map[string]*Lock{}}
 }
 
 // Get returns the value of a key, or [ErrNotFound]. It sees the writes of this run, and gives the
@@ -76,8 +78,12 @@ func (tx *Tx) fetch(keys []string) {
 	if tx.err != nil || len(keys) == 0 {
 		return
 	}
-	keys, response, err := tx.reservation.read(tx.ctx, keys)
-	if tx.err = err; err != nil {
+	tx.keep(tx.reservation.read(tx.ctx, keys, nil))
+}
+
+// keep takes the result of a read.
+func (tx *Tx) keep(keys []string, response *pb.ReadResponse, err error) {
+	if tx.err = err; err != nil || len(keys) == 0 {
 		return
 	}
 	for i, key := range keys {
@@ -120,7 +126,7 @@ func (tx *Tx) overlay(key string, stored *pb.GetResponse) (value []byte, exists 
 func (tx *Tx) Put(key string, value []byte, options ...WriteOption) {
 	tx.mustBeRunning()
 	item := Put(key, value, options...)
-	if w := item.write; w.IfVersion != nil || w.IfValue != nil || w.IfExists != nil {
+	if item.hasCondition() {
 		item.err = invalid("a put of a function takes no condition; get the key instead")
 	}
 	tx.written[key] = item

@@ -1,6 +1,8 @@
 package kvd
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +30,7 @@ func (tx *Tx) run(function func(*Tx) error) (err error) {
 		return tx.abandon(err)
 	case tx.err != nil:
 		return tx.abandon(tx.err)
-	case len(tx.written) == 0 && len(tx.required) == 0:
+	case len(tx.written) == 0 && len(tx.appended) == 0 && len(tx.required) == 0:
 		return tx.confirm()
 	}
 	return tx.commit()
@@ -61,29 +63,70 @@ func unconfirmed(err, failure error) error {
 // their keys.
 func (tx *Tx) confirm() error {
 	if len(tx.stamps) > 0 {
-		return tx.confirmWithRanges()
+		return tx.confirmByCommit()
 	}
 	if tx.moments <= 1 {
 		tx.release()
 		return nil
 	}
 	keys := tx.keysToRelease()
-	now, err := tx.reservation.release(tx.ctx, keys)
+	needsValues := slices.ContainsFunc(keys, func(key string) bool {
+		return isComparedByValue(tx.read[key])
+	})
+	now, err := tx.reservation.release(tx.ctx, keys, !needsValues)
+	if needsValues && hasReason(err, ReasonValueTooLarge) {
+		return tx.confirmByCommit()
+	}
 	for i, value := range now.GetValues() {
-		if seen := tx.read[keys[i]]; seen != nil && seen.Version != value.Version {
+		if seen := tx.read[keys[i]]; seen != nil && hasChanged(seen, value) {
 			return conflictError{key: keys[i]}
 		}
 	}
 	return err
 }
 
-// confirmWithRanges commits only checks. That writes nothing, so it needs no request id.
-func (tx *Tx) confirmWithRanges() error {
+// isComparedByValue says whether a key that was only read may be renewed without a conflict.
+func isComparedByValue(seen *pb.GetResponse) bool {
+	return seen.GetExpiresAtMs() != 0 && len(seen.Value) <= mostIfValueBytes
+}
+
+func hasChanged(seen, now *pb.GetResponse) bool {
+	isRenewed := isComparedByValue(seen) && now.Found && !now.HasParts &&
+		bytes.Equal(seen.Value, now.Value)
+	return seen.Version != now.Version && !isRenewed
+}
+
+// ignoreRenewals lets the checks of expiring keys compare values instead of versions, as far as the
+// commit has room for these values.
+func (tx *Tx) ignoreRenewals(items []Item) {
+	room := mostValueBytes
+	for _, item := range items {
+		room -= item.size() + len(item.ofRange.GetUnchanged())
+	}
+	for _, item := range items {
+		seen := tx.fetched[item.key]
+		if item.write.GetCheck() == nil || item.write.IfVersion == nil || !isComparedByValue(seen) {
+			continue
+		}
+		if guard := item.write.IfValue; guard != nil {
+			if bytes.Equal(guard, seen.Value) {
+				item.write.IfVersion = nil
+			}
+		} else if len(seen.Value) <= room {
+			room -= len(seen.Value)
+			item.write.IfVersion, item.write.IfValue = nil, append([]byte{}, seen.Value...)
+		}
+	}
+}
+
+// confirmByCommit commits only checks. That writes nothing, so it needs no request id.
+func (tx *Tx) confirmByCommit() error {
 	defer tx.release()
 	items := tx.rangeChecks()
 	for key, seen := range tx.read {
 		items = append(items, Check(key, IfVersion(seen.Version)))
 	}
+	tx.ignoreRenewals(items)
 	op := operation{name: "transaction"}
 	checks, err := encodeItems(op.name, items)
 	if err != nil {
@@ -113,10 +156,10 @@ func checkUnchanged(stamp []byte) Item {
 
 // release ends the reservation of this run, if it still has one. If that fails, it lapses.
 func (tx *Tx) release() {
-	if tx.reservation.isHeld {
+	if tx.reservation.isHeld || len(tx.reservation.heldRanges) > 0 {
 		ctx, cancel := context.WithTimeout(tx.ctx, reservationLasts)
 		defer cancel()
-		tx.reservation.release(ctx, tx.keysToRelease())
+		tx.reservation.release(ctx, tx.keysToRelease(), true)
 	}
 }
 
@@ -132,18 +175,21 @@ func (tx *Tx) commit() error {
 	if err != nil { // The unused keys may be what breaks a limit.
 		op, items, err = newBatch("transaction", tx.items(false), nil)
 	}
-	if err != nil {
+	if err = cmp.Or(tx.checkAppends(), err); err != nil {
 		return tx.abandon(op.failed(err))
 	}
 	op.commit = &pb.TransactRequest{Items: items, RequestId: op.id,
 		Reservation: tx.reservation.token}
 	err = tx.client.commit(tx.ctx, op, op.commit)
+	if err == nil {
+		unchecked := slices.DeleteFunc(slices.Clone(tx.reservation.heldRanges), tx.checksStartOf)
+		tx.reservation.releaseRanges(tx.ctx, unchecked)
+	}
 	if failed := as[*RangeError](err); failed != nil {
-		tx.release() // The next run begins only after a pause.
 		return conflictError{key: failed.Start, isAtCommit: true, isOfRange: true}
 	}
 	if failed := as[*ConditionError](err); failed != nil {
-		if err = tx.explain(failed); errors.Is(err, ErrLockLost) {
+		if err = tx.explain(failed, items); errors.Is(err, ErrLockLost) {
 			tx.release()
 		}
 		return err
@@ -157,9 +203,14 @@ func (tx *Tx) commit() error {
 // items returns the writes with their conditions. withUnused adds checks of the keys that were
 // fetched in vain, by which the commit ends their reservation.
 func (tx *Tx) items(withUnused bool) (items []Item) {
-	for _, key := range distinct(keysOf(tx.written), keysOf(tx.fetched), keysOf(tx.required)) {
+	keys := distinct(keysOf(tx.written), keysOf(tx.appended), keysOf(tx.fetched),
+		keysOf(tx.required))
+	for _, key := range keys {
 		item, isWritten := tx.written[key]
-		if !isWritten {
+		appends := tx.appended[key]
+		if len(appends) > 0 { // The first append carries the conditions of the counter.
+			item, isWritten, appends = appends[0], true, appends[1:]
+		} else if !isWritten {
 			item = Check(key)
 		}
 		seen, lock := tx.read[key], tx.required[key]
@@ -171,17 +222,23 @@ func (tx *Tx) items(withUnused bool) (items []Item) {
 			item.write.IfValue = lock.value
 		}
 		if withUnused || !isUnused {
-			items = append(items, item)
+			items = append(append(items, item), appends...)
 		}
 	}
-	return append(items, tx.rangeChecks()...)
+	items = append(items, tx.rangeChecks()...)
+	tx.ignoreRenewals(items)
+	return items
 }
 
-// explain tells a lost lock from a conflict. If the run has read the key of its lock, a renewal is
-// a conflict too.
-func (tx *Tx) explain(failed *ConditionError) error {
-	seen, lock := tx.read[failed.Key], tx.required[failed.Key]
-	if lock != nil && (seen == nil || seen.Version == failed.ActualVersion) {
+// explain tells a lost lock from a conflict. If the commit has compared the version of the lock's
+// key too, another version may be only a renewal.
+func (tx *Tx) explain(failed *ConditionError, items []*pb.BatchItem) error {
+	hasOtherVersion := slices.ContainsFunc(items, func(item *pb.BatchItem) bool {
+		w := item.GetWrite()
+		return string(item.Key) == failed.Key && w != nil && w.IfVersion != nil &&
+			*w.IfVersion != failed.ActualVersion
+	})
+	if lock := tx.required[failed.Key]; lock != nil && !hasOtherVersion {
 		return lock.lost(whyGone + "; the transaction is not written")
 	}
 	return conflictError{key: failed.Key, isAtCommit: true}

@@ -82,6 +82,7 @@ func (tx *Tx) DeleteRange(r Range) (deleted int, _ error) {
 // readRange returns what is stored, and the first limit keys that the writes of this run leave.
 func (tx *Tx) readRange(r Range, scan *pb.ScanRequest, limit int64) (found scanned, keys []string) {
 	found = scanned{r, map[string]*pb.ScanResponse_Entry{}, map[string]int{}}
+	tx.awaitTurn(r)
 	var deletions int64
 	for key, item := range tx.written {
 		if r.contains(key) && item.write.GetDelete() != nil {
@@ -123,6 +124,23 @@ func (tx *Tx) readRange(r Range, scan *pb.ScanRequest, limit int64) (found scann
 		slices.Reverse(keys)
 	}
 	return found, keys[:min(int64(len(keys)), limit)]
+}
+
+// awaitTurn reserves a range before its first scan, if it is busy.
+func (tx *Tx) awaitTurn(r Range) {
+	if tx.err != nil || r.check() != nil || slices.Contains(tx.asked, r) {
+		return
+	}
+	tx.asked = append(tx.asked, r)
+	if tx.reservation.mustReserveRange(r) {
+		tx.keep(tx.reservation.read(tx.ctx, nil, []Range{r}))
+	}
+}
+
+// checksStartOf says whether the commit checks a range from its start, which ends the turn there. A
+// reverse scan with a limit may not get that far.
+func (tx *Tx) checksStartOf(r Range) bool {
+	return slices.ContainsFunc(tx.scans, func(s scanned) bool { return s.first() == r.first() })
 }
 
 // checkAtCommit adds the stamps of a scan to those of the run, unless that has failed.
