@@ -26,7 +26,7 @@ type SessionOptions struct {
 }
 
 // A Session keeps up to 1000 keys and 4 MiB for as long as its process lives. It renews them after
-// each third of its TTL. Keys with one {tag} expire together. It is safe for concurrent use.
+// each third of its TTL, and those with one {tag} together. It is safe for concurrent use.
 type Session struct {
 	client    *Client
 	ttl       time.Duration
@@ -38,6 +38,7 @@ type Session struct {
 	mu     sync.Mutex
 	groups map[uint32]*sessionGroup // By partition.
 	homes  map[string]sessionHome   // By key, also of a put that is not answered yet.
+	bytes  int                      // The sum over all homes.
 	told   chan struct{}            // Closed when the last callback has returned.
 }
 
@@ -62,14 +63,30 @@ func (c *Client) Session(ttl time.Duration, options SessionOptions) (*Session, e
 // Put sets a key, and makes it one of the session. After an [UnknownOutcomeError] the session
 // finds out by itself whether it has the key.
 func (s *Session) Put(ctx context.Context, key string, value []byte) error {
+	return s.put(ctx, Put(key, value, TTL(s.ttl)))
+}
+
+// Claim is like [Session.Put], but writes the key only if it is absent, and says whether it did. A
+// key that this session has already is not absent. A claim can be lost in an outage, so it does not
+// replace a [Lock].
+//
+// After an [UnknownOutcomeError] the session may have the key. [Session.Delete] then frees it.
+func (s *Session) Claim(ctx context.Context, key string, value []byte) (claimed bool, _ error) {
+	err := s.put(ctx, Put(key, value, TTL(s.ttl), IfAbsent()))
+	if errors.Is(err, ErrConditionFailed) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (s *Session) put(ctx context.Context, put Item) error {
 	ctx, cancel := context.WithDeadline(ctx, s.client.deadline(ctx))
 	defer cancel()
-	put := Put(key, value, TTL(s.ttl))
-	g, err := s.locate(ctx, key)
+	g, err := s.locate(ctx, put.key)
 	if err == nil {
-		err = g.inTurn(ctx, func() error { return g.write(ctx, "batch", &put) })
+		err = g.inLine(ctx, func() error { return g.put(ctx, put) })
 	}
-	return operation{name: "session", key: key}.failed(err)
+	return operation{name: "session", key: put.key}.failed(err)
 }
 
 // Delete removes a key if it is still the session's.
@@ -78,7 +95,7 @@ func (s *Session) Delete(ctx context.Context, key string) error {
 	defer cancel()
 	g, err := s.homeOf(key)
 	if g != nil {
-		err = g.inTurn(ctx, func() error { return g.remove(ctx, []string{key}) })
+		err = g.inLine(ctx, func() error { return g.remove(ctx, []string{key}) })
 	}
 	return operation{name: "session", key: key}.failed(err)
 }
@@ -157,14 +174,11 @@ func (s *Session) admit(key string, value []byte, g *sessionGroup) error {
 	}
 	old, isKnown := s.homes[key]
 	bytes := max(old.bytes, len(key)+len(value))
-	total := bytes - old.bytes
-	for _, home := range s.homes {
-		total += home.bytes
-	}
+	total := s.bytes + bytes - old.bytes
 	if total > mostValueBytes || !isKnown && len(s.homes) >= mostItems {
 		return invalid("a session has at most %d keys and 4 MiB; open another one", mostItems)
 	}
-	s.homes[key] = sessionHome{g, bytes}
+	s.homes[key], s.bytes = sessionHome{g, bytes}, total
 	return nil
 }
 
@@ -203,7 +217,7 @@ func (s *Session) keep() {
 func (s *Session) renew(g *sessionGroup) {
 	ctx, cancel := context.WithTimeout(s.life, max(s.ttl, time.Second))
 	defer cancel()
-	err := g.inTurn(ctx, func() error { return g.write(ctx, renewal, nil) })
+	err := g.inTurn(ctx, func() error { return g.renew(ctx) })
 	if err == nil {
 		s.hasWarned.Store(false)
 	} else if as[*RefusedError](err) != nil && !isOutage(err) && !s.hasWarned.Swap(true) {

@@ -6,51 +6,74 @@ import (
 	"errors"
 	"maps"
 	"math"
-	"slices"
 	"sync/atomic"
 	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
 const never = math.MaxInt64
 
-// A sessionGroup is the keys of a session in one partition. One batch writes them all, so they have
-// one expiry time.
+// A sessionGroup is the keys of a session in one partition. One batch renews them all.
+// proto/README.md has the rules, under "Sessions".
 type sessionGroup struct {
 	session *Session
 	dueAt   atomic.Int64  // The uptime of the next renewal.
+	line    chan struct{} // The program's calls take this before turn.
 	turn    chan struct{} // Guards the rest.
 
 	keys       map[string]*sessionKey
-	sentAt     time.Duration // The uptime at which the last written batch was first sent.
+	renewAt    time.Duration // The uptime at which the oldest write of a key is to be renewed.
 	unanswered *sessionBatch
 }
 
 type sessionKey struct {
 	value    []byte
 	version  uint64
-	isAbsent bool // It is taken to have expired.
+	sentAt   time.Duration // The uptime at which its last write was first sent.
+	isAbsent bool          // It is taken to have expired.
+	isClaim  bool          // Other clients may put the same value, so that proves nothing.
 }
 
 type sessionBatch struct {
 	items     []Item
-	put       *Item // Nil in a renewal.
+	isPut     bool // The only item is a put of the program. Otherwise this is a renewal.
 	sentAt    time.Duration
 	requestID string // After an unknown outcome, unless the cluster has forgotten it.
 }
 
 func newSessionGroup(s *Session) *sessionGroup {
-	g := &sessionGroup{session: s, turn: make(chan struct{}, 1), keys: map[string]*sessionKey{}}
+	g := &sessionGroup{session: s, line: make(chan struct{}, 1), turn: make(chan struct{}, 1),
+		keys: map[string]*sessionKey{}, renewAt: never}
 	g.dueAt.Store(never)
 	return g
 }
 
+const whyNotInTurn = "an earlier write of the session has no answer yet; not written"
+
+func enter(ctx context.Context, gate chan<- struct{}) error {
+	select {
+	case gate <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return errorf(ctx.Err(), "%s (%v)", whyNotInTurn, ctx.Err())
+	}
+}
+
+// inLine is like inTurn, but lets a renewal pass. However many calls of the program are waiting, at
+// most one of them is ahead of it.
+func (g *sessionGroup) inLine(ctx context.Context, work func() error) error {
+	if err := enter(ctx, g.line); err != nil {
+		return err
+	}
+	defer func() { <-g.line }()
+	return g.inTurn(ctx, work)
+}
+
 // inTurn calls work once all earlier writes of the group are answered.
 func (g *sessionGroup) inTurn(ctx context.Context, work func() error) error {
-	const why = "an earlier write of the session has no answer yet; not written"
-	select {
-	case g.turn <- struct{}{}:
-	case <-ctx.Done():
-		return errorf(ctx.Err(), "%s (%v)", why, ctx.Err())
+	if err := enter(ctx, g.turn); err != nil {
+		return err
 	}
 	defer func() {
 		g.dueAt.Store(g.nextRenewal())
@@ -58,9 +81,9 @@ func (g *sessionGroup) inTurn(ctx context.Context, work func() error) error {
 	}()
 	if err := g.settle(ctx); as[*UnknownOutcomeError](err) != nil {
 		if cause := g.session.client.interrupted(ctx); cause != nil {
-			return errorf(cause, "%s (%v)", why, cause)
+			return errorf(cause, "%s (%v)", whyNotInTurn, cause)
 		}
-		return errorf(context.DeadlineExceeded, why)
+		return errorf(context.DeadlineExceeded, whyNotInTurn)
 	} else if err != nil {
 		return err
 	}
@@ -70,43 +93,59 @@ func (g *sessionGroup) inTurn(ctx context.Context, work func() error) error {
 func (g *sessionGroup) nextRenewal() int64 {
 	if g.unanswered != nil {
 		return 0
-	} else if len(g.keys) == 0 {
-		return never
 	}
-	return int64(g.sentAt + g.session.ttl/3)
+	return int64(g.renewAt)
 }
 
-// write renews or restores all keys, together with a put if there is one.
-func (g *sessionGroup) write(ctx context.Context, name string, put *Item) error {
-	for put != nil || len(g.keys) > 0 {
-		if put != nil {
-			if err := g.session.admit(put.key, g.valueAfter(*put), g); err != nil {
+// put writes one key, and leaves the others alone.
+func (g *sessionGroup) put(ctx context.Context, put Item) error {
+	if err := g.session.admit(put.key, put.value(), g); err != nil {
+		return err
+	}
+	err := g.send(ctx, "batch", &sessionBatch{items: []Item{put}, isPut: true, sentAt: uptime()})
+	if unknown := as[*UnknownOutcomeError](err); unknown != nil {
+		unknown.RequestID = "" // Only the session may repeat it.
+		if put.hasCondition() {
+			unknown.advice = "free the key with Session.Delete, and claim it again"
+		}
+		return unknown
+	}
+	return err
+}
+
+// renew renews or restores all keys, if that is due.
+func (g *sessionGroup) renew(ctx context.Context) error {
+	mayRead, hasPresumed := true, false
+	for uptime() >= g.renewAt {
+		err := g.send(ctx, renewal, g.newRenewal())
+		failed := as[*ConditionError](err)
+		if failed == nil {
+			return err
+		}
+		g.judge(failed.Key, failed.ActualVersion, uptime())
+		if mayRead {
+			if err = g.judgeAll(ctx); err != nil && !isRefusedForGood(err) {
 				return err
 			}
+			mayRead = err == nil
 		}
-		err := g.send(ctx, name, g.newBatch(put))
-		if unknown := as[*UnknownOutcomeError](err); unknown != nil {
-			unknown.RequestID = "" // Only the session may repeat it.
-			return unknown
-		} else if !errors.Is(err, ErrConditionFailed) {
-			return err
+		if held := g.keys[failed.Key]; !mayRead && !hasPresumed && held != nil && held.isAbsent {
+			g.presumeExpiry()
+			hasPresumed = true
 		}
 	}
 	return nil
 }
 
-func (g *sessionGroup) newBatch(put *Item) *sessionBatch {
-	batch, ttl := &sessionBatch{put: put, sentAt: uptime()}, TTL(g.session.ttl)
-	if put != nil {
-		batch.items = []Item{*put}
-	}
+func isRefusedForGood(err error) bool { return as[*RefusedError](err) != nil && !isOutage(err) }
+
+func (g *sessionGroup) newRenewal() *sessionBatch {
+	batch, ttl := &sessionBatch{sentAt: uptime()}, TTL(g.session.ttl)
 	for key, held := range g.keys {
-		switch {
-		case put != nil && key == put.key:
-		case !held.isAbsent:
-			batch.items = append(batch.items, Touch(key, IfVersion(held.version), ttl))
-		default:
+		if held.isAbsent {
 			batch.items = append(batch.items, Put(key, held.value, IfVersion(0), ttl))
+		} else {
+			batch.items = append(batch.items, Touch(key, IfVersion(held.version), ttl))
 		}
 	}
 	return batch
@@ -119,19 +158,19 @@ func (g *sessionGroup) send(ctx context.Context, name string, batch *sessionBatc
 		repeat = WithRequestID(batch.requestID)
 	}
 	version, err := g.session.client.batch(ctx, name, batch.items, []WriteOption{repeat})
-	unknown, failed := as[*UnknownOutcomeError](err), as[*ConditionError](err)
-	switch {
+	switch unknown := as[*UnknownOutcomeError](err); {
 	case err == nil:
+		if !batch.isPut {
+			g.renewAt = never
+		}
 		for _, item := range batch.items {
 			g.onWritten(batch, item, version)
 		}
-	case failed != nil:
-		g.onFailed(failed)
 	case unknown != nil:
 		g.unanswered, batch.requestID = batch, unknown.RequestID
 		return err
-	case repeat != nil: // A refusal of the repetition says nothing about the first attempt.
-		return err
+	case repeat != nil && !errors.Is(err, ErrConditionFailed):
+		return err // A refusal of the repetition says nothing about the first attempt.
 	}
 	g.finish(batch)
 	return err
@@ -139,59 +178,98 @@ func (g *sessionGroup) send(ctx context.Context, name string, batch *sessionBatc
 
 func (g *sessionGroup) finish(batch *sessionBatch) {
 	g.unanswered = nil
-	if batch.put != nil {
-		g.recount(batch.put.key)
+	if batch.isPut {
+		g.recount(batch.items[0].key)
 	}
 }
 
 func (g *sessionGroup) onWritten(batch *sessionBatch, item Item, version uint64) {
-	g.sentAt = batch.sentAt
 	if held := g.keys[item.key]; held != nil && held.isAbsent {
 		g.session.tell(g.session.options.OnRestored, item.key)
 	}
-	g.keys[item.key] = &sessionKey{value: g.valueAfter(item), version: version}
+	written := g.after(batch, item)
+	written.version, written.sentAt = version, batch.sentAt
+	g.keys[item.key], g.renewAt = &written, min(g.renewAt, batch.sentAt+g.session.ttl/3)
 }
 
-func (g *sessionGroup) valueAfter(item Item) []byte {
-	if put := item.write.GetPut(); put != nil {
-		return put.Value
+// after returns the value that an item leaves, and whether the key is then a claim.
+func (g *sessionGroup) after(batch *sessionBatch, item Item) sessionKey {
+	if batch.isPut {
+		return sessionKey{value: item.value(), isClaim: item.hasCondition()}
 	}
-	return g.keys[item.key].value
+	return sessionKey{value: g.keys[item.key].value, isClaim: g.keys[item.key].isClaim}
 }
 
-// onFailed tells a key that has expired from one that somebody else has written or deleted.
-func (g *sessionGroup) onFailed(failed *ConditionError) {
-	switch held := g.keys[failed.Key]; {
-	case held != nil && held.version == failed.ActualVersion:
+// judge tells a key that has expired from one that somebody else has written or deleted. The key
+// had this version at or before the uptime now.
+func (g *sessionGroup) judge(key string, version uint64, now time.Duration) {
+	switch held := g.keys[key]; {
+	case held == nil:
+	case held.version == version:
 		held.isAbsent = false
-	case failed.ActualVersion == 0 && uptime()-g.sentAt >= g.session.ttl/10*9:
-		for _, held := range g.keys {
-			held.isAbsent = true
-		}
+	case version == 0 && g.mayHaveExpired(held, now):
+		held.isAbsent = true
 	default:
-		g.drop(failed.Key)
-		g.session.tell(g.session.options.OnDropped, failed.Key)
+		g.drop(key)
+		g.session.tell(g.session.options.OnDropped, key)
 	}
+}
+
+func (g *sessionGroup) mayHaveExpired(held *sessionKey, now time.Duration) bool {
+	return now-held.sentAt >= g.session.ttl/10*9
+}
+
+// judgeAll reads all keys at once, because the answer to a batch names only one failed condition.
+func (g *sessionGroup) judgeAll(ctx context.Context) error {
+	versions, err := g.readVersions(ctx, keysOf(g.keys))
+	now := uptime()
+	for key, version := range versions {
+		g.judge(key, version, now)
+	}
+	return err
+}
+
+// presumeExpiry saves a client that may not read one failed batch for each expired key.
+func (g *sessionGroup) presumeExpiry() {
+	now := uptime()
+	for _, held := range g.keys {
+		held.isAbsent = held.isAbsent || g.mayHaveExpired(held, now)
+	}
+}
+
+// readVersions returns 0 for an absent key, and no version at all after an error.
+func (g *sessionGroup) readVersions(ctx context.Context, keys []string) (map[string]uint64, error) {
+	response, err := g.session.client.read(ctx, keys, &pb.ReadRequest{OmitValues: true})
+	versions := map[string]uint64{}
+	for i, value := range response.GetValues() {
+		versions[keys[i]] = value.Version
+	}
+	return versions, err
 }
 
 func (g *sessionGroup) drop(key string) {
-	delete(g.keys, key)
+	if delete(g.keys, key); len(g.keys) == 0 {
+		g.renewAt = never
+	}
 	g.recount(key)
 }
 
 // recount tells the session what a key has after a write.
 func (g *sessionGroup) recount(key string) {
-	g.session.mu.Lock()
-	defer g.session.mu.Unlock()
+	s := g.session
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bytes -= s.homes[key].bytes
 	if held := g.keys[key]; held != nil {
-		g.session.homes[key] = sessionHome{g, len(key) + len(held.value)}
+		s.homes[key] = sessionHome{g, len(key) + len(held.value)}
+		s.bytes += s.homes[key].bytes
 	} else {
-		delete(g.session.homes, key)
+		delete(s.homes, key)
 	}
 }
 
 // settle repeats a batch of unknown outcome. If the cluster has forgotten or refuses that, it reads
-// the keys if it may, and adopts those with the values of the batch.
+// the keys if it may, and adopts those with the values of the batch. It never adopts a claim.
 func (g *sessionGroup) settle(ctx context.Context) error {
 	batch := g.unanswered
 	if batch == nil {
@@ -207,7 +285,9 @@ func (g *sessionGroup) settle(ctx context.Context) error {
 	}
 	var keys []string
 	for _, item := range batch.items {
-		keys = append(keys, item.key)
+		if !g.after(batch, item).isClaim {
+			keys = append(keys, item.key)
+		}
 	}
 	entries, err := getEach(keys, func(key string) (Entry, error) {
 		return g.session.client.get(ctx, key)
@@ -218,7 +298,7 @@ func (g *sessionGroup) settle(ctx context.Context) error {
 	for _, item := range batch.items {
 		entry, held := entries[item.key], g.keys[item.key]
 		isNew := !entry.ExpiresAt.IsZero() && (held == nil || held.version != entry.Version)
-		if isNew && !entry.HasParts && bytes.Equal(entry.Value, g.valueAfter(item)) {
+		if isNew && !entry.HasParts && bytes.Equal(entry.Value, g.after(batch, item).value) {
 			g.onWritten(batch, item, entry.Version)
 		}
 	}
@@ -228,20 +308,30 @@ func (g *sessionGroup) settle(ctx context.Context) error {
 
 // remove gives up keys, and deletes those that nobody else has written.
 func (g *sessionGroup) remove(ctx context.Context, keys []string) error {
-	deletions := map[string]Item{}
+	own := map[string]uint64{} // The version of each key that is still to be deleted.
 	for _, key := range keys {
 		if held := g.keys[key]; held != nil {
-			deletions[key] = Delete(key, IfVersion(held.version))
+			own[key] = held.version
 			g.drop(key)
 		}
 	}
-	for len(deletions) > 0 {
-		_, err := g.session.client.Batch(ctx, slices.Collect(maps.Values(deletions)))
+	for mayRead := true; len(own) > 0; {
+		var deletions []Item
+		for key, version := range own {
+			deletions = append(deletions, Delete(key, IfVersion(version)))
+		}
+		_, err := g.session.client.Batch(ctx, deletions)
 		failed := as[*ConditionError](err)
 		if failed == nil {
 			return err
 		}
-		delete(deletions, failed.Key)
+		if delete(own, failed.Key); mayRead {
+			versions, err := g.readVersions(ctx, keysOf(own))
+			mayRead = err == nil
+			maps.DeleteFunc(own, func(key string, version uint64) bool {
+				return mayRead && versions[key] != version
+			})
+		}
 	}
 	return nil
 }

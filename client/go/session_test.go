@@ -8,6 +8,15 @@ import (
 	"time"
 )
 
+// renewNow renews the group of a key, as if that were due.
+func renewNow(t *testing.T, s *Session, key string) {
+	g := must(s.homeOf(key))
+	equal(t, g.inTurn(ctx, func() error {
+		g.renewAt = 0
+		return g.renew(ctx)
+	}), nil)
+}
+
 func TestACallbackMayUseAndCloseItsSession(t *testing.T) {
 	c, prefix := open(t)
 	var session atomic.Pointer[Session]
@@ -19,7 +28,7 @@ func TestACallbackMayUseAndCloseItsSession(t *testing.T) {
 	session.Store(s)
 	equal(t, s.Put(ctx, prefix+"a", nil), nil)
 	must(c.Delete(ctx, prefix+"a"))
-	equal(t, s.Put(ctx, prefix+"b", nil), nil)
+	renewNow(t, s, prefix+"a")
 	equal(t, []error{<-results, <-results, s.Close()}, []error{nil, nil, nil})
 	equal(t, must(c.Count(ctx, Range{Prefix: prefix})), 0)
 	fails(t, s.Put(ctx, prefix, nil), ErrClosed, "the session is closed")
@@ -50,7 +59,7 @@ func TestAnUnansweredPutThatIsRefusedForGoodDoesNotBlockItsSession(t *testing.T)
 	equal(t, s.Put(ctx, prefix+"a", nil), nil)
 	g, tooLarge := must(s.homeOf(prefix+"a")), Put(prefix+"b", make([]byte, 2<<20))
 	g.inTurn(ctx, func() error {
-		g.unanswered = g.newBatch(&tooLarge)
+		g.unanswered = &sessionBatch{items: []Item{tooLarge}, isPut: true}
 		g.unanswered.requestID = "1:1@0"
 		return nil
 	})
@@ -58,15 +67,16 @@ func TestAnUnansweredPutThatIsRefusedForGoodDoesNotBlockItsSession(t *testing.T)
 	equal(t, must(c.Count(ctx, Range{Prefix: prefix})), 2)
 }
 
-func TestASessionAdoptsItsOwnValuesIfTheClusterHasForgottenItsWrite(t *testing.T) {
-	c, prefix := open(t)
-	s := must(c.Session(time.Hour, SessionOptions{}))
-	equal(t, s.Put(ctx, prefix+"a", []byte("own")), nil)
-	g, put := must(s.homeOf(prefix+"a")), Put(prefix+"b", []byte("own"), TTL(time.Hour))
-	g.inTurn(ctx, func() error {
-		g.unanswered = g.newBatch(&put)
-		return errorOf(c.Batch(ctx, g.unanswered.items))
-	})
-	equal(t, s.Close(), nil)
-	equal(t, must(c.Count(ctx, Range{Prefix: prefix})), 0)
+func TestASessionAdoptsItsOwnValueButNoClaimIfTheClusterHasForgottenItsWrite(t *testing.T) {
+	for left, condition := range []WriteOption{nil, IfAbsent()} {
+		c, prefix := open(t)
+		s := must(c.Session(time.Hour, SessionOptions{}))
+		g, put := must(s.locate(ctx, prefix)), Put(prefix, []byte("own"), TTL(time.Hour), condition)
+		g.inTurn(ctx, func() error {
+			g.unanswered = &sessionBatch{items: []Item{put}, isPut: true, sentAt: uptime()}
+			return errorOf(c.Batch(ctx, g.unanswered.items))
+		})
+		equal(t, s.Close(), nil)
+		equal(t, must(c.Count(ctx, Range{Prefix: prefix})), int64(left))
+	}
 }
