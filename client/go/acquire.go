@@ -25,8 +25,8 @@ type LockOption func(*Lock)
 // times as long as a failover.
 func LockTTL(ttl time.Duration) LockOption { return func(l *Lock) { l.ttl = ttl } }
 
-// LockHolder names the holder, in 1 KiB at most. The lock's key stores the name, followed by a
-// space and a random number.
+// LockHolder names the holder, in 1 KiB at most. [Client.LockHolder] and [Mirror.LockHolder] return
+// the name.
 func LockHolder(name string) LockOption { return func(l *Lock) { l.value = []byte(name) } }
 
 // TryLock takes a lock, or fails with [ErrLockHeld]. The lock outlives ctx.

@@ -152,3 +152,14 @@ func TestALockAndAWatchWarnIfTheirClientHasNeverReachedANode(t *testing.T) {
 		equal(t, strings.Contains(nextLine(), "connection refused"), true)
 	}
 }
+
+func TestTheHolderIsALocksValueWithoutItsRandomNumber(t *testing.T) {
+	for value, want := range map[string]string{
+		"host 1 0123456789abcdef": "host 1",
+		" 0123456789abcdef":       "",
+		"0123456789abcdef":        "0123456789abcdef",
+		"host 0123456789abcdeg":   "host 0123456789abcdeg",
+	} {
+		equal(t, holderOf([]byte(value)), want)
+	}
+}

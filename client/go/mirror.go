@@ -1,17 +1,13 @@
 package kvd
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 )
-
-const pauseAfterRefusal = 2 * time.Second
 
 // MirrorOptions has the callbacks of a [Mirror]. They are called one at a time, and the first
 // ones before [Client.Mirror] has returned.
@@ -48,8 +44,13 @@ func OnChanges(handle func(*Mirror, []Change)) func(*Mirror) {
 // A Mirror is a map in memory that follows a prefix. Reading it never waits for a node. It keeps
 // its state through any outage, and catches up afterwards. It is safe for concurrent use.
 //
+// An outage lets the keys of live sessions expire. Afterwards the mirror therefore keeps its last
+// state until these keys are back, but for five seconds at most, or until [Mirror.Sync].
+//
 // Without [Options].AcceptParts, it cannot follow while its prefix has a key with parts.
 type Mirror struct {
+	client  *Client
+	prefix  string
 	options MirrorOptions
 	life    context.Context
 	stop    context.CancelCauseFunc
@@ -57,9 +58,16 @@ type Mirror struct {
 	done    chan struct{}
 
 	awaitsCluster bool                  // An outage does not fail the opening.
-	outage        atomic.Pointer[error] // The last one before the mirror was open.
+	obstacle      atomic.Pointer[error] // The last error since the mirror has caught up.
+	syncs         mirrorSyncs
 
-	changes []Change // Only during OnUpdate.
+	// The watch and the timer of a hold both change the mirror. This lock lets one of them do so and
+	// run the callbacks, and guards the fields below it. Take it before mu.
+	updating sync.Mutex
+	hold     mirrorHold
+	holdEnd  *time.Timer   // It is nil unless the table is frozen.
+	newestAt time.Duration // This becomes currentAt when the table shows its newest state.
+	changes  []Change      // Only during OnUpdate.
 
 	mu        sync.RWMutex
 	table     mirrorTable
@@ -92,18 +100,18 @@ func (c *Client) AtomicMirror(ctx context.Context, prefix string, options Mirror
 func (c *Client) mirror(ctx context.Context, prefix string, options MirrorOptions, isAtomic bool) (
 	*Mirror, error) {
 	life, stop := context.WithCancelCause(c.life)
-	m := &Mirror{options: options, life: life, stop: stop, table: newMirrorTable(),
-		isOpen: make(chan struct{}), done: make(chan struct{})}
-	m.table.isAtomic = isAtomic
+	m := &Mirror{client: c, prefix: prefix, options: options, life: life, stop: stop,
+		table: newMirrorTable(), isOpen: make(chan struct{}), done: make(chan struct{})}
+	m.table.isAtomic, m.hold.table, m.syncs.waiting = isAtomic, &m.table, map[chan struct{}]int{}
 	_, hasDeadline := ctx.Deadline()
 	m.awaitsCluster = hasDeadline || c.timeout < 0
-	go m.follow(c, prefix)
+	go m.follow()
 	select {
 	case <-m.isOpen:
 		return m, nil
 	case <-life.Done():
 	case <-ctx.Done():
-		if outage := m.outage.Load(); outage != nil {
+		if outage := m.obstacle.Load(); outage != nil {
 			stop(waitIsOver(ctx.Err(), *outage))
 		} else {
 			stop(during("mirror "+quote(prefix), ctx.Err()))
@@ -150,13 +158,7 @@ func (m *Mirror) All() map[string]Entry {
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	all := map[string]Entry{}
-	for key := range m.table.keys {
-		if entry, exists := m.table.get(key); exists {
-			all[key] = entry
-		}
-	}
-	return all
+	return m.table.all()
 }
 
 // Age says how long ago the mirror last knew that it was up to date. That is two seconds at most
@@ -169,82 +171,6 @@ func (m *Mirror) Age() time.Duration {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return uptime() - m.currentAt
-}
-
-// follow also goes on after a refusal, because rights come back and upgrades are finished.
-func (m *Mirror) follow(c *Client, prefix string) {
-	defer close(m.done)
-	watch := WatchOptions{Prefix: prefix, Restarts: true, OnOutage: m.onOutage}
-	hasWarned := false
-	for m.life.Err() == nil {
-		for update, err := range c.watch(m.life, watch, m.table.isAtomic) {
-			switch refusal := as[*RefusedError](err); {
-			case c.interrupted(m.life) != nil:
-				return
-			case err == nil:
-				watch.Resume, hasWarned = update.Resume, hasWarned && !update.CaughtUp
-				m.apply(update)
-			case refusal != nil && refusal.Metadata["field"] == "resume":
-				watch.Resume = nil
-				m.table.beginAnew()
-			case errors.Is(err, ErrHasParts):
-				// The token would bring the same event again, even after the key is deleted.
-				watch.Resume = nil
-				m.table.beginAnew()
-				if m.options.OnError == nil && isClosed(m.isOpen) && !hasWarned {
-					slog.Warn("kvd: a mirror keeps its last state", "cause", err)
-					hasWarned = true
-				}
-				fallthrough
-			default:
-				m.onError(err)
-				c.sleep(m.life, pauseAfterRefusal)
-			}
-		}
-	}
-}
-
-func (m *Mirror) onOutage(err error) {
-	if m.awaitsCluster && !isClosed(m.isOpen) {
-		m.outage.Store(&err)
-	} else {
-		m.onError(err)
-	}
-}
-
-func (m *Mirror) onError(err error) {
-	if !isClosed(m.isOpen) {
-		m.stop(err)
-	} else if m.options.OnError != nil {
-		m.options.OnError(err)
-	}
-}
-
-func (m *Mirror) apply(update Update) {
-	m.mu.Lock()
-	if update.CaughtUp && (!update.AsOf.Equal(m.table.asOf) || m.currentAt == 0) {
-		m.currentAt = uptime()
-	}
-	changes := m.table.apply(update)
-	m.mu.Unlock()
-	for _, entry := range changes {
-		if m.options.OnChange != nil && m.life.Err() == nil {
-			entry.Value = bytes.Clone(entry.Value)
-			m.options.OnChange(entry, entry.Version != 0)
-		}
-	}
-	opens := update.CaughtUp && !isClosed(m.isOpen)
-	isNews := opens || isClosed(m.isOpen) && len(changes) > 0
-	if isNews && m.options.OnUpdate != nil && m.life.Err() == nil {
-		m.changes = m.table.netChanges()
-		m.options.OnUpdate(m)
-	}
-	if isNews || m.options.OnUpdate == nil {
-		m.changes, m.table.before = nil, map[string]Entry{}
-	}
-	if opens {
-		close(m.isOpen)
-	}
 }
 
 func isClosed(signal <-chan struct{}) bool {

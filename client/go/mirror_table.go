@@ -18,6 +18,11 @@ type mirrorTable struct {
 	isAtomic bool
 	times    map[uint32]time.Time // By partition. Only if atomic.
 	soonest  time.Time            // No key expires earlier. Zero: none expires.
+
+	// While the table is frozen, it takes updates but shows its former state. frozen has that state
+	// for each key that was written since, with version 0 if the key was absent. Otherwise it is nil.
+	frozen     map[string]Event
+	frozenAsOf time.Time
 }
 
 func newMirrorTable() mirrorTable {
@@ -25,15 +30,90 @@ func newMirrorTable() mirrorTable {
 		unconfirmed: map[string]bool{}, before: map[string]Entry{}, times: map[uint32]time.Time{}}
 }
 
-// get hides a key whose time is up, because its event may come later.
+// get returns a copy of a key in the shown state.
 func (t *mirrorTable) get(key string) (Entry, bool) {
-	held, exists := t.keys[key]
-	if !exists || !t.isAtomic && held.isExpiredAt(t.asOf) {
-		return Entry{}, false
-	}
+	held, exists := t.shown(key)
 	held.Value = bytes.Clone(held.Value)
-	return held.Entry, true
+	return held.Entry, exists
 }
+
+// all returns a copy of the shown state.
+func (t *mirrorTable) all() map[string]Entry {
+	all := map[string]Entry{}
+	for key := range t.everyKey {
+		if entry, exists := t.get(key); exists {
+			all[key] = entry
+		}
+	}
+	return all
+}
+
+// everyKey yields the keys of the shown and of the newest state, some of them twice.
+func (t *mirrorTable) everyKey(yield func(string) bool) {
+	for _, keys := range []map[string]Event{t.keys, t.frozen} {
+		for key := range keys {
+			if !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+func (t *mirrorTable) shown(key string) (Event, bool) {
+	if !t.isFrozen() {
+		return t.newest(key)
+	}
+	held, hasChanged := t.frozen[key]
+	if !hasChanged {
+		held = t.keys[key]
+	}
+	return t.unlessExpired(held, t.frozenAsOf)
+}
+
+func (t *mirrorTable) newest(key string) (Event, bool) { return t.unlessExpired(t.keys[key], t.asOf) }
+
+// unlessExpired hides a key whose time is up, because its event may come later.
+func (t *mirrorTable) unlessExpired(held Event, asOf time.Time) (Event, bool) {
+	if held.Version == 0 || !t.isAtomic && held.isExpiredAt(asOf) {
+		return Event{}, false
+	}
+	return held, true
+}
+
+func (t *mirrorTable) expiringKeys() map[string]bool {
+	keys := map[string]bool{}
+	for key := range t.everyKey {
+		if !t.keys[key].ExpiresAt.IsZero() || !t.frozen[key].ExpiresAt.IsZero() {
+			keys[key] = true
+		}
+	}
+	return keys
+}
+
+func (t *mirrorTable) isFrozen() bool { return t.frozen != nil }
+
+func (t *mirrorTable) freeze() { t.frozen, t.frozenAsOf = map[string]Event{}, t.asOf }
+
+// thaw shows the newest state again, and returns what has changed while the table was frozen.
+func (t *mirrorTable) thaw() (changes []Entry) {
+	for _, key := range slices.Sorted(maps.Keys(t.frozen)) {
+		if now := t.keys[key].Entry; !isSame(t.frozen[key].Entry, now) {
+			now.Key = key
+			changes = append(changes, now)
+		}
+	}
+	t.frozen = nil
+	return changes
+}
+
+// preserve must be called before a key is written.
+func (t *mirrorTable) preserve(key string) {
+	if _, isKnown := t.frozen[key]; t.isFrozen() && !isKnown {
+		t.frozen[key] = t.keys[key]
+	}
+}
+
+func isSame(a, b Entry) bool { return a.Version == b.Version && bytes.Equal(a.Value, b.Value) }
 
 func (e Event) isExpiredAt(now time.Time) bool {
 	return !e.ExpiresAt.IsZero() && !e.ExpiresAt.After(now)
@@ -126,13 +206,14 @@ func (t *mirrorTable) put(event Event, changes []Entry) []Entry {
 	if !exists || !event.Renewal {
 		t.remember(event.Key)
 	}
+	t.preserve(event.Key)
 	t.expect(event.ExpiresAt)
 	delete(t.partitions[old.Partition], event.Key)
 	if t.partitions[event.Partition] == nil {
 		t.partitions[event.Partition] = map[string]bool{}
 	}
 	t.keys[event.Key], t.partitions[event.Partition][event.Key] = event, true
-	if old.Version == event.Version && bytes.Equal(old.Value, event.Value) {
+	if isSame(old.Entry, event.Entry) {
 		return changes
 	}
 	return append(changes, event.Entry)
@@ -144,6 +225,7 @@ func (t *mirrorTable) erase(key string, changes []Entry) []Entry {
 		return changes
 	}
 	t.remember(key)
+	t.preserve(key)
 	delete(t.keys, key)
 	delete(t.partitions[old.Partition], key)
 	return append(changes, Entry{Key: key})

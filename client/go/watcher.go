@@ -29,7 +29,8 @@ type watcher struct {
 	pool     *pool
 	request  *pb.WatchRequest
 	onOutage func(error)
-	merges   bool // A large update keeps only the last event of each key.
+	onBreak  func() // If it is set, it is called whenever the watch fails.
+	merges   bool   // A large update keeps only the last event of each key.
 
 	stopLearning func()
 
@@ -90,6 +91,9 @@ func (w *watcher) next(ctx context.Context) (Update, error) {
 		}
 		if w.client.interrupted(ctx) != nil {
 			break
+		}
+		if w.onBreak != nil {
+			w.onBreak()
 		}
 		if !w.mayPass(err) {
 			return Update{}, err
