@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"os"
@@ -88,6 +89,9 @@ func describe(err error) object {
 		}
 	case errors.As(err, &refused):
 		described["kind"], described["reason"] = "refused", refused.Reason
+		if position, exists := refused.NextPosition(); exists {
+			described["next_position"] = fmt.Sprint(position)
+		}
 	case errors.Is(err, kvd.ErrLockLost):
 		described["kind"] = "lock_lost"
 	case errors.Is(err, errWrongTotal):

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	kvd "git.example.org/kvd.git/client/go"
@@ -61,6 +62,12 @@ func (c *call) perform(tx *kvd.Tx) (object, error) {
 			tx.Delete(key)
 		case "increment":
 			tx.Increment(key, step.By)
+		case "append":
+			tx.Append(key, step.Value, step.options()...)
+		case "get":
+			if _, err := tx.Get(key); err != nil && !errors.Is(err, kvd.ErrNotFound) {
+				return nil, err
+			}
 		case "delete_prefix":
 			if _, err := tx.DeleteRange(step.keyRange()); err != nil {
 				return nil, err

@@ -16,14 +16,17 @@ type request struct {
 	WaitMs               int64  `json:"wait_ms"`
 	ClusterID            string `json:"cluster_id"`
 	Strict, Insecure     bool
-	CAFile               string `json:"ca_file"`
-	CertFile             string `json:"cert_file"`
-	KeyFile              string `json:"key_file"`
-	FromNow              bool   `json:"from_now"`
-	GateBetween          bool   `json:"gate_between"`
-	AcceptsParts         bool   `json:"accepts_parts"`
-	RecordAttempts       bool   `json:"record_attempts"`
-	Total                *int64 `json:",string"`
+	CAFile               string  `json:"ca_file"`
+	CertFile             string  `json:"cert_file"`
+	KeyFile              string  `json:"key_file"`
+	FromNow              bool    `json:"from_now"`
+	GateBetween          bool    `json:"gate_between"`
+	AcceptsParts         bool    `json:"accepts_parts"`
+	RecordAttempts       bool    `json:"record_attempts"`
+	Total                *int64  `json:",string"`
+	After                *uint64 `json:",string"`
+	Through              uint64  `json:",string"`
+	Mirrored             bool
 	Guard, Snapshot      *int
 	Restarts, Summary    bool
 	GateAfter            int `json:"gate_after"`
@@ -74,6 +77,8 @@ func (r request) items() (items []kvd.Item) {
 		switch i.Action {
 		case "put":
 			items = append(items, kvd.Put(string(i.Key), i.Value, i.options()...))
+		case "append":
+			items = append(items, kvd.Append(string(i.Key), i.Value, i.options()...))
 		case "empty":
 			items = append(items, kvd.CheckEmpty(i.keyRange()))
 		case "increment":

@@ -41,11 +41,18 @@ func (c *call) serve() (object, error) {
 	case "delete_many":
 		deleted, err := client.DeleteMany(ctx, c.keys())
 		return object{"deleted": deleted}, err
-	case "batch":
-		version, err := client.Batch(ctx, c.items(), c.options()...)
-		return written(object{"written": true, "version": fmt.Sprint(version)}, err)
-	case "transact":
-		return written(object{"written": true}, client.Commit(ctx, c.items(), c.options()...))
+	case "batch", "transact":
+		return c.commit(ctx, client)
+	case "append":
+		position, err := client.Append(ctx, key, c.Value, c.options()...)
+		return written(object{"written": true, "position": fmt.Sprint(position)}, err)
+	case "events":
+		return c.events(ctx, client)
+	case "follow":
+		return object{}, c.follow(client)
+	case "trim":
+		deleted, err := client.Trim(ctx, key, c.Through)
+		return object{"deleted": deleted}, err
 	case "transfer":
 		return object{}, c.transfer(ctx, client)
 	case "function":
@@ -58,7 +65,7 @@ func (c *call) serve() (object, error) {
 	case "session":
 		return object{}, c.session(client)
 	case "session_put":
-		return object{}, sessions.get(c.Target).Put(ctx, key, c.Value)
+		return c.sessionPut(ctx)
 	case "session_delete":
 		return object{}, sessions.get(c.Target).Delete(ctx, key)
 	case "settle":
@@ -81,6 +88,10 @@ func (c *call) serve() (object, error) {
 		return object{}, c.mirror(ctx, client)
 	case "mirrored":
 		return object{"entries": entriesOf(mirrors.get(c.Client))}, nil
+	case "mirror_sync":
+		return object{}, mirrors.get(c.Client).Sync(ctx)
+	case "holder":
+		return c.holder(ctx, client)
 	case "mirror_updates":
 		return object{"updates": updateLogs.get(c.Client).take()}, nil
 	case "lock":
@@ -147,6 +158,41 @@ func written(result object, err error) (object, error) {
 	return result, err
 }
 
+func (c *call) commit(ctx context.Context, client *kvd.Client) (_ object, err error) {
+	var positions map[string]uint64
+	result, options := object{"written": true}, append(c.options(), kvd.WithPositions(&positions))
+	if c.Op == "batch" {
+		var version uint64
+		version, err = client.Batch(ctx, c.items(), options...)
+		result["version"] = fmt.Sprint(version)
+	} else {
+		err = client.Commit(ctx, c.items(), options...)
+	}
+	var logs []object
+	for _, item := range c.Items { // The logs are in the order of their first appends.
+		if position, exists := positions[string(item.Key)]; exists {
+			logs = append(logs, object{"key": item.Key, "position": fmt.Sprint(position)})
+			result["positions"] = logs
+			delete(positions, string(item.Key))
+		}
+	}
+	return written(result, err)
+}
+
+func (c *call) holder(ctx context.Context, client *kvd.Client) (object, error) {
+	if c.Mirrored {
+		if name, isHeld := mirrors.get(c.Client).LockHolder(string(c.Key)); isHeld {
+			return object{"holder": name}, nil
+		}
+		return object{}, nil
+	}
+	name, err := client.LockHolder(ctx, string(c.Key))
+	if errors.Is(err, kvd.ErrNotFound) {
+		return object{}, nil
+	}
+	return object{"holder": name}, err
+}
+
 func (c *call) get(ctx context.Context, client *kvd.Client) (object, error) {
 	entry, err := client.Get(ctx, string(c.Key), c.readOptions()...)
 	if errors.Is(err, kvd.ErrNotFound) {
@@ -191,13 +237,7 @@ func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
 		if count, size = count+1, size+len(entry.Value); !c.Summary {
 			entries = append(entries, encode(entry))
 		}
-		if count == c.GateAfter {
-			c.print("note", object{"delivered": count})
-			select {
-			case <-c.proceed:
-			case <-c.ctx.Done():
-			}
-		}
+		c.gate(count)
 		if count == c.Take {
 			break
 		}
@@ -206,6 +246,17 @@ func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
 		return object{"count": count, "bytes": size}, nil
 	}
 	return object{"entries": entries}, nil
+}
+
+// gate lets a loop wait for `proceed` once it has had as many entries as the request says.
+func (c *call) gate(delivered int) {
+	if delivered == c.GateAfter {
+		c.print("note", object{"delivered": delivered})
+		select {
+		case <-c.proceed:
+		case <-c.ctx.Done():
+		}
+	}
 }
 
 func (c *call) scanPage(ctx context.Context, client *kvd.Client) (object, error) {
