@@ -15,8 +15,9 @@ import { checkOptions, toBytes, toKey, toMilliseconds, toTtl } from "./input";
 import { type Lease, Lock, type LockOptions, stopwatch } from "./lock";
 import type { LockQueue, LockQueues } from "./lock-queue";
 import * as operations from "./operations";
+import { warnOfOutage } from "./outages";
 import type { Bytes, Entry } from "./types";
-import { warnOfOutage, watch } from "./watch";
+import { watch } from "./watch";
 
 const MOST_LATE_ANSWERS = 3;
 const LONGEST_CALL = 5000;

@@ -4,7 +4,7 @@ import type { Engine } from "./engine";
 import { refusedWith } from "./errors";
 import type { GetResponse, ReadResponse } from "./generated/kvd/v1/kv";
 import { EMPTY, nameOf } from "./input";
-import { type Operation, expect, toEntry } from "./operations";
+import { type Operation, PLAIN_READ, expect, toEntry } from "./operations";
 import { RestartBudget, isLost } from "./owned-snapshot";
 import type { CallOptions, Entry } from "./types";
 
@@ -86,11 +86,10 @@ async function readAtOneMoment(
 }
 
 function pieceOf(keys: Buffer[], snapshot: Buffer): Operation<ReadResponse> {
-  const plain = { omitValues: false, reserve: false, reservation: EMPTY };
   return {
     name: "read",
     key: keys[0] ?? EMPTY,
-    request: { read: { ...plain, keys, snapshot, acceptsParts: true, acceptsPieces: true } },
+    request: { read: { ...PLAIN_READ, keys, snapshot, acceptsParts: true, acceptsPieces: true } },
     bytes: keys.reduce((sum, key) => sum + key.length, 0),
     result: ({ read }) => expect(read?.values.length ? read : undefined),
   };

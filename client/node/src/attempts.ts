@@ -4,7 +4,10 @@ import { type KvdError, messageOf } from "./errors";
 
 /** One request that was sent to one node. */
 export interface Attempt {
-  /** "get", "put", "delete", "increment", "touch", "batch", "transact", "read" or "scan". */
+  /**
+   * "get", "put", "delete", "increment", "touch", "batch", "transact", "read", "scan", "append",
+   * "events" or "trim".
+   */
   operation: string;
   endpoint: string;
   /** Counts the attempts of one operation from 1. */

@@ -56,6 +56,11 @@ export class Budget {
     return new Budget(Math.min(timeout, this.left), this.signals);
   }
 
+  /** What is left of this budget, until `signal` aborts. */
+  until(signal: AbortSignal): Budget {
+    return new Budget(this.left, [...this.signals, signal]);
+  }
+
   /** As `promise`, but resolves to undefined when the budget is over. */
   race<T>(promise: Promise<T>): Promise<T | undefined> {
     return new Promise((resolve, reject) => {

@@ -4,14 +4,17 @@ import { settle } from "./commit";
 import { PrefixDeletion } from "./delete-prefix";
 import { Engine } from "./engine";
 import { OutcomeUnknownError } from "./errors";
+import type { EventsOptions, LogEvent, TrimOptions } from "./event-log";
+import { eventsOf, existingPages, trim } from "./event-log";
+import { type FollowOptions, followedPages } from "./follow";
 import { CALL, checkFunction, checkOptions, toBound, toKeys } from "./input";
 import { toAtomic, toRanges, withCopiedBytes } from "./input";
-import type { Lock, LockOptions } from "./lock";
+import { type Lock, type LockOptions, holderOf } from "./lock";
 import { LockQueues } from "./lock-queue";
 import { Mirror, type MirrorOptions } from "./mirror";
 import * as operations from "./operations";
 import { waitReady } from "./ready";
-import { HotKeys } from "./reservation";
+import { HotSpots } from "./reservation";
 import type { Page, PageOptions, ScanOptions } from "./scan";
 import { countKeys, scanEntries, scanKeys, scanPage } from "./scan";
 import { Session, type SessionOptions } from "./session";
@@ -32,7 +35,7 @@ import { type WatchOptions, type WatchUpdate, watch } from "./watch";
  */
 export class Client {
   readonly #engine: Engine;
-  readonly #hotKeys = new HotKeys();
+  readonly #hotSpots = new HotSpots();
   readonly #lockQueues = new LockQueues();
 
   /** Checks the options and reads the TLS files. The first call connects. */
@@ -191,7 +194,7 @@ export class Client {
       );
     }
     checkOptions("a transaction function", options, CALL);
-    return new TransactCall(this.#engine, this.#hotKeys, what, this.#engine.budget(options)).run();
+    return new TransactCall(this.#engine, this.#hotSpots, what, this.#engine.budget(options)).run();
   }
 
   /**
@@ -259,6 +262,36 @@ export class Client {
     return new Snapshot(this.#engine, token, toRanges(ranges));
   }
 
+  /**
+   * Adds an event to a log, and returns its position. The name of the log must contain a {tag}.
+   * Concurrent appends do not conflict.
+   */
+  async append(log: Bytes, value: Bytes, options: api.AppendOptions = {}): Promise<bigint> {
+    return this.#run(operations.append(log, value, options), options);
+  }
+
+  /**
+   * The events that a log has when the loop begins, in order. It never skips one, but is refused
+   * with HISTORY_LOST if the next event no longer exists, or if the log ends before `after`.
+   */
+  events(log: Bytes, options: EventsOptions = {}): AsyncGenerator<LogEvent, void> {
+    checkRead(this.#engine, "events", "scan");
+    return eventsOf(existingPages(this.#engine, withCopiedBytes({ log }).log, options), options);
+  }
+
+  /** As events(), but then waits for new ones, through any outage. `signal` ends the wait. */
+  follow(log: Bytes, options: FollowOptions = {}): AsyncGenerator<LogEvent, void> {
+    return eventsOf(followedPages(this.#engine, withCopiedBytes({ log }).log, options), options);
+  }
+
+  /**
+   * Deletes the events of a log up to the position `through`, oldest first, and counts them. The
+   * count is too low if an answer was lost on the way. Later events keep their positions.
+   */
+  async trim(log: Bytes, options: TrimOptions): Promise<number> {
+    return trim(this.#engine, log, options);
+  }
+
   /** The keys that exist and then their changes, without a gap, through any outage. */
   watch(options: WatchOptions = {}): AsyncGenerator<WatchUpdate, void> {
     return watch(this.#engine, withCopiedBytes(options));
@@ -293,6 +326,12 @@ export class Client {
     }
     lock.signal.throwIfAborted();
     return result;
+  }
+
+  /** The `holder` of the lock `key`, or undefined if the lock is free. */
+  async lockHolder(key: Bytes, options: ReadOptions = {}): Promise<string | undefined> {
+    checkRead(this.#engine, "lockHolder", "getText", options);
+    return holderOf(await this.getText(key, options));
   }
 
   /** Keeps keys for as long as this process lives. It does not connect. */

@@ -27,7 +27,8 @@ function isLarge({ write, bytes }: Operation): boolean {
 /** The holder of a reservation must not wait behind the calls that wait for its keys. */
 function needsTurn(operation: Operation): boolean {
   const { read, transact } = operation.request;
-  return !operation.isUrgent && !isLarge(operation) && !(read ?? transact)?.reservation.length;
+  const isOfHolder = operation.holdsReservation ?? (read ?? transact)?.reservation.length;
+  return !operation.isUrgent && !isLarge(operation) && !isOfHolder;
 }
 
 function isStaleRead({ request: { get, scan } }: Operation): boolean {

@@ -21,6 +21,15 @@ export class RefusedError extends KvdError {
   ) {
     super(message);
   }
+
+  /**
+   * Only if a reader of an event log gets HISTORY_LOST: the position of the next event that it can
+   * get. To go on there, give `after: nextPosition - 1n`.
+   */
+  get nextPosition(): bigint | undefined {
+    const position = this.metadata.next_position ?? "";
+    return /^\d+$/.test(position) ? BigInt(position) : undefined;
+  }
 }
 
 /** The write may have been applied, or may still be applied. */
@@ -29,7 +38,10 @@ export class OutcomeUnknownError extends KvdError {
 
   constructor(
     message: string,
-    /** Repeats the write safely. Undefined if the cluster has forgotten it: read the key. */
+    /**
+     * Repeats the write safely. Undefined if the cluster has forgotten it, so read the key. A trim
+     * has none either, because it can simply be called again.
+     */
     readonly requestId: string | undefined,
     options?: { cause?: unknown },
   ) {

@@ -8,6 +8,8 @@ import type { AtomicOptions, Range, ReadOptions } from "./types";
 export const EMPTY = Buffer.alloc(0);
 export const MAX_KEY_BYTES = 4096;
 export const MAX_VALUE_BYTES = 4 << 20;
+/** The key of an event is the name of its log, a slash, and its position with so many digits. */
+export const POSITION_DIGITS = 20;
 export const CALL = ["timeout", "signal"];
 export const RANGE = ["prefix", "start", "end"];
 
@@ -148,6 +150,8 @@ function toInteger(what: string, value: unknown, lowest: bigint): bigint {
 }
 
 export const toVersion = (value: unknown): bigint => toInteger("ifVersion", value, 0n);
+
+export const toPosition = (what: string, value: unknown): bigint => toInteger(what, value, 0n);
 
 export const toAmount = (value: unknown): bigint => toInteger("the amount", value, -(2n ** 63n));
 

@@ -12,7 +12,7 @@ export interface LockOptions {
   ttl?: number | undefined;
   /** Milliseconds to wait while the lock is held or the cluster is away. Default: no limit. */
   wait?: number | undefined;
-  /** Describes the holder. The key stores it, followed by a space and a random number. */
+  /** Describes the holder. lockHolder() of a client or a mirror returns it. */
   holder?: string | undefined;
   /** Ends the wait. */
   signal?: AbortSignal | undefined;
@@ -57,6 +57,11 @@ export function guardFailed(key: Buffer): LockLostError {
     `the transaction requires the lock ${quote(key)}, which is lost or released; not written; ` +
       "take the lock again",
   );
+}
+
+/** @internal The name in a lock's value, which ends in a space and a random number. */
+export function holderOf(value: string | undefined): string | undefined {
+  return value?.replace(/ [\da-f]{16}$/, "");
 }
 
 /** A lock that this process has taken. It keeps the process alive until it is released or lost. */

@@ -2,11 +2,14 @@
 
 import { now } from "./budget";
 import type { Engine } from "./engine";
-import { ClosedError, KvdError, RefusedError } from "./errors";
+import { ClosedError, KvdError, RefusedError, TimeoutError, quote } from "./errors";
 import { CALL, EMPTY, checkFunction, checkOptions, nameOf, toBound, toFlag, toKey } from "./input";
+import { holderOf } from "./lock";
 import { hasValue, markParts } from "./operations";
+import { OutageHold, type ShownKey, covers } from "./outage-hold";
+import { warnOfOutage } from "./outages";
 import type { Bytes, CallOptions, Entry } from "./types";
-import { type WatchEvent, type WatchUpdate, warnOfOutage, watch } from "./watch";
+import { type WatchEvent, type WatchUpdate, watch } from "./watch";
 
 /** A key whose value or existence has changed. */
 export interface MirrorChange {
@@ -36,17 +39,27 @@ export interface MirrorOptions extends CallOptions {
 
 const PAUSE_AFTER_REFUSAL = 2000;
 
-/** Reading never waits. It keeps its state through outages, and the process alive until close(). */
+/**
+ * Reading never waits. A mirror keeps the process alive until close(). It keeps its state through
+ * an outage, and then for up to five seconds, until the keys that expired meanwhile are back.
+ */
 export class Mirror implements Iterable<Entry> {
-  readonly #held = new Map<string, { entry: Entry; partition: number }>();
+  readonly #held = new Map<string, ShownKey>();
   readonly #stop = new AbortController();
   readonly #engine: Engine;
   readonly #prefix: Buffer;
   readonly #options: MirrorOptions;
   readonly #isAtomic: boolean;
+  readonly #outageHold: OutageHold;
+  #holdTimer: NodeJS.Timeout | undefined;
+  /** Ends the present watch, after which the mirror begins another unless it is closed. */
+  #watchEnd = new AbortController();
+  #hasWatchCaughtUp = false;
+  /** Wakes each sync. It is true if the present watch began after that call. */
+  readonly #syncs = new Map<(isSynced: true) => void, boolean>();
   #resume: Buffer | undefined;
   /** After a refused token: the keys that the new watch has not reported yet. */
-  #unconfirmed = new Set<string>();
+  readonly #unconfirmed = new Set<string>();
   /** Until the caller has the mirror: repetitions of the callbacks that have failed for that. */
   #failedEarly: (() => void)[] | undefined = [];
   /** Of the keys that were written since the last onUpdate. */
@@ -65,6 +78,12 @@ export class Mirror implements Iterable<Entry> {
     this.#prefix = prefix;
     this.#options = options;
     this.#isAtomic = toFlag("atomic", options.atomic) ?? true;
+    this.#outageHold = new OutageHold({
+      isAtomic: this.#isAtomic,
+      keys: this.#held,
+      unconfirmed: this.#unconfirmed,
+      isShown: this.#isShown.bind(this),
+    });
   }
 
   /** @internal */
@@ -106,6 +125,30 @@ export class Mirror implements Iterable<Entry> {
     return entry && this.#isShown(entry) ? entry : undefined;
   }
 
+  /** The `holder` of the lock `key`, or undefined if the lock is free. */
+  lockHolder(key: Bytes): string | undefined {
+    return holderOf(this.getText(key));
+  }
+
+  /** Waits until the mirror shows every write that was acknowledged before this call. */
+  async sync(options: CallOptions = {}): Promise<void> {
+    checkOptions("the sync of a mirror", options, CALL);
+    const budget = this.#engine.budget(options).until(this.#stop.signal);
+    const { promise: synced, resolve: wake } = Promise.withResolvers<true>();
+    this.#syncs.set(wake, false);
+    // A watch that is catching up goes on, because a stream of syncs would never let one finish.
+    if (this.#hasWatchCaughtUp) this.#watchEnd.abort();
+    const isSynced = await budget.race(synced);
+    this.#syncs.delete(wake);
+    if (isSynced) return;
+    budget.aborted?.throwIfAborted();
+    throw new TimeoutError(
+      `the mirror of ${quote(this.#prefix)} has not caught up after ` +
+        `${Math.round(budget.timeout)} ms, and shows an older state; check the cluster with ` +
+        "kvctl status, or raise the timeout",
+    );
+  }
+
   /** All entries, in no order. */
   *[Symbol.iterator](): Iterator<Entry> {
     for (const { entry } of this.#held.values()) if (this.#isShown(entry)) yield entry;
@@ -114,6 +157,8 @@ export class Mirror implements Iterable<Entry> {
   /** Stops following. The last state can still be read. */
   close(): void {
     this.#stop.abort(new ClosedError("the mirror is closed"));
+    this.#watchEnd.abort();
+    clearTimeout(this.#holdTimer);
   }
 
   /** Closes the mirror at the end of a `using` block. */
@@ -126,30 +171,70 @@ export class Mirror implements Iterable<Entry> {
   }
 
   async #run(opened: () => void): Promise<void> {
-    const { signal } = this.#stop;
-    const budget = this.#engine.budget({ signal, timeout: Infinity });
-    const { timeout } = this.#options;
-    const [atomic, onOutage] = [this.#isAtomic, this.#report];
-    const options = { prefix: this.#prefix, signal, timeout, atomic, onOutage, restarts: true };
+    const budget = this.#engine.budget({ signal: this.#stop.signal, timeout: Infinity });
     while (!budget.aborted) {
       try {
-        for await (const update of watch(this.#engine, { ...options, resume: this.#resume })) {
-          this.#apply(update);
-          this.#isOpen ||= update.caughtUp;
-          if (this.#isOpen) this.#tellUpdate(this.#takeChanges());
-          if (update.caughtUp) opened();
-        }
+        await this.#watch(opened);
       } catch (error) {
+        if (this.#watchEnd.signal.aborted) continue;
         if (!this.#isOpen || error instanceof ClosedError) throw error;
+        this.#outageHold.onFailure(now());
         if (error instanceof RefusedError && error.metadata.field === "resume") {
           this.#resume = undefined;
-          this.#unconfirmed = new Set(this.#held.keys());
+          this.#outageHold.release(); // The new watch replaces these updates.
+          for (const name of this.#held.keys()) this.#unconfirmed.add(name);
         } else {
           // A refusal may pass too: rights come back, and an upgrade is finished.
           this.#report(error instanceof KvdError ? error : new KvdError(String(error)));
           await budget.sleep(PAUSE_AFTER_REFUSAL);
         }
       }
+    }
+  }
+
+  /** Returns when a sync needs a newer watch. */
+  async #watch(opened: () => void): Promise<void> {
+    const { signal } = (this.#watchEnd = new AbortController());
+    this.#hasWatchCaughtUp = false;
+    for (const wake of this.#syncs.keys()) this.#syncs.set(wake, true);
+    const [prefix, resume, { timeout }] = [this.#prefix, this.#resume, this.#options];
+    const [atomic, onOutage] = [this.#isAtomic, this.#report];
+    const options = { prefix, resume, signal, timeout, atomic, onOutage, restarts: true };
+    const onFailure = () => {
+      this.#outageHold.onFailure(now());
+    };
+    for await (const update of watch(this.#engine, options, { what: "a mirror", onFailure })) {
+      this.#resume = update.resume;
+      const synced = [...this.#syncs.keys()].filter((wake) => this.#syncs.get(wake));
+      const mustShow = !this.#isOpen || (update.caughtUp && synced.length > 0);
+      const due = this.#outageHold.take(update, now());
+      this.#show(mustShow ? (due ?? this.#outageHold.release()) : due);
+      if (!update.caughtUp) continue;
+      this.#hasWatchCaughtUp = true;
+      opened();
+      for (const wake of synced) {
+        this.#syncs.delete(wake);
+        wake(true);
+      }
+      if (this.#syncs.size > 0) return;
+    }
+  }
+
+  /** Without an update, the mirror is holding some back, and shows them when their time is up. */
+  #show(update: WatchUpdate | undefined): void {
+    clearTimeout(this.#holdTimer);
+    const { deadline } = this.#outageHold;
+    if (update) {
+      this.#apply(update);
+      this.#isOpen ||= update.caughtUp;
+      if (this.#isOpen) this.#tellUpdate(this.#takeChanges());
+    } else if (deadline !== undefined) {
+      this.#holdTimer = setTimeout(
+        () => {
+          if (!this.#engine.isClosed) this.#show(this.#outageHold.release());
+        },
+        Math.max(1, deadline - now()),
+      ).unref();
     }
   }
 
@@ -161,8 +246,7 @@ export class Mirror implements Iterable<Entry> {
     this.#hasWarned = true;
   };
 
-  #apply({ events, resume, caughtUp, asOf, times }: WatchUpdate): void {
-    this.#resume = resume;
+  #apply({ events, caughtUp, asOf, times }: WatchUpdate): void {
     for (const [partition, time] of times ?? []) this.#times.set(partition, time.getTime());
     const gone = new Set<string>(); // Unless a put follows.
     for (const event of events) {
@@ -180,7 +264,7 @@ export class Mirror implements Iterable<Entry> {
     for (const name of caughtUp ? [...gone, ...this.#unconfirmed] : gone) this.#erase(name);
     if (caughtUp) this.#unconfirmed.clear();
     if (caughtUp && asOf?.getTime() !== this.#asOf) {
-      this.#currentAt = now();
+      this.#currentAt = this.#outageHold.heardAt;
       this.#hasWarned = false;
     }
     this.#asOf = asOf?.getTime() ?? this.#asOf;
@@ -198,10 +282,8 @@ export class Mirror implements Iterable<Entry> {
   }
 
   *#namesIn(restart: WatchEvent): Iterable<string> {
-    const [start, end] = [nameOf(restart.key), nameOf(restart.end)];
-    for (const [name, { partition }] of this.#held) {
-      if (partition === restart.partition && name >= start && (!end || name < end)) yield name;
-    }
+    for (const [name, { partition }] of this.#held)
+      if (covers(restart, name, partition)) yield name;
   }
 
   #put(name: string, event: WatchEvent): void {

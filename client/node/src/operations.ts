@@ -19,7 +19,7 @@ export interface CheckedItem {
 /** A condition on a range, or what is done with one key. */
 export type AnyItem = CheckedItem | pb.RangeCheck;
 
-interface ReadResult extends Pick<pb.ReadResponse, "reservation" | "contended"> {
+export interface ReadResult extends Pick<pb.ReadResponse, "reservation" | "contended"> {
   entries: (api.Entry | undefined)[];
 }
 
@@ -35,15 +35,32 @@ export interface Operation<T = unknown> {
   /** Only for a write: the part of `request` that takes the id. */
   write?: Write;
   givenId?: pb.RequestId | undefined;
+  /** It writes, but is safe to repeat without an id. */
+  isIdempotentWrite?: boolean;
   /** What to do after an unknown outcome, if not to repeat the write with its id. */
   advice?: string;
   /** It does not wait behind the other calls of the client. */
   isUrgent?: boolean;
+  /** Set for a scan of a transaction function, because its request does not show that. */
+  holdsReservation?: boolean;
   result(answer: Answer): T;
 }
 
 export const MAX_ITEMS = 1000;
 export const EXPIRY = ["ttl", "expiresAt", "keepTtl", "ttlIfNew"];
+export const EVENT_EXPIRY = ["ttl", "expiresAt"];
+export const MAX_COMPARED_BYTES = 4096;
+export const PLAIN_READ: pb.ReadRequest = {
+  keys: [],
+  omitValues: false,
+  reserve: false,
+  reservation: input.EMPTY,
+  acceptsParts: false,
+  acceptsPieces: false,
+  snapshot: input.EMPTY,
+  ranges: [],
+  excludesWriters: false,
+};
 const CONDITIONS = ["ifVersion", "ifValue", "ifExists"];
 const REPEAT = [...input.CALL, "requestId"];
 const READ = [...input.CALL, "stale"];
@@ -53,6 +70,7 @@ const TERMS = {
   touch: [...CONDITIONS, "ttl", "expiresAt", "ifEnd"],
   delete: CONDITIONS,
   check: CONDITIONS,
+  append: EVENT_EXPIRY,
 };
 const IF_END = new Map<Terms["ifEnd"], pb.KeyWrite_Touch_IfEnd>([
   [undefined, pb.KeyWrite_Touch_IfEnd.IF_END_UNSPECIFIED],
@@ -125,10 +143,10 @@ export function get(
   return { name: "get", key, request, bytes: key.length, result };
 }
 
-/** For a transaction. A repeated key is read once, and has an entry at each of its positions. */
+/** A repeated key is read once, and has an entry at each of its positions. */
 export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operation<ReadResult> {
   const keys = [...new Map(asked.map((key) => [input.nameOf(key), key])).values()];
-  const [key] = keys;
+  const key = keys[0] ?? how.ranges?.[0]?.prefix;
   if (!key || keys.length > MAX_ITEMS) {
     throw new RangeError(`an atomic read has 1 to ${MAX_ITEMS} keys, this one has ${keys.length}`);
   }
@@ -142,9 +160,7 @@ export function read(asked: Buffer[], how: Partial<pb.ReadRequest> = {}): Operat
     });
     return { entries, reservation, contended };
   };
-  const plain = { keys, omitValues: false, reserve: false, reservation: input.EMPTY };
-  const whole = { acceptsParts: false, acceptsPieces: false, snapshot: input.EMPTY };
-  const request = { read: { ...plain, ...whole, ...how } };
+  const request = { read: { ...PLAIN_READ, keys, ...how } };
   return { name: "read", key, request, bytes, result };
 }
 
@@ -156,7 +172,7 @@ export function toValue(given: unknown): Buffer {
 
 function toIfValue(given: unknown): Buffer {
   const value = input.toBytes("ifValue", given);
-  if (value.length <= 4096) return value;
+  if (value.length <= MAX_COMPARED_BYTES) return value;
   throw new RangeError(
     `the value to compare is ${value.length} bytes, the limit is 4 KiB; ` +
       "compare the version instead",
@@ -189,7 +205,7 @@ function withTerms(write: pb.KeyWrite, terms: Terms): pb.KeyWrite {
 function isPlain(write: pb.KeyWrite): boolean {
   const { touch, check, ifValue, ifExists, ttlMs, expiresAtMs, keepTtl, ttlIfNewMs } = write;
   const expiry = ttlMs ?? expiresAtMs ?? keepTtl ?? ttlIfNewMs;
-  return (touch ?? check ?? ifValue ?? ifExists ?? expiry) === undefined;
+  return (touch ?? check ?? write.append ?? ifValue ?? ifExists ?? expiry) === undefined;
 }
 
 function requestFor(key: Buffer, write: pb.KeyWrite): Request {
@@ -199,8 +215,16 @@ function requestFor(key: Buffer, write: pb.KeyWrite): Request {
   return increment ? { increment: { key, by: increment.by } } : { delete: { key, ifVersion } };
 }
 
-function sizeOf(key: Buffer, write: pb.KeyWrite): number {
-  return key.length + (write.put?.value.length ?? 0) + (write.ifValue?.length ?? 0);
+/** Each appended value counts as an item with the key of its event. */
+function sizeOf(key: Buffer, { put, append, ifValue }: pb.KeyWrite): number {
+  const compared = ifValue?.length ?? 0;
+  if (!append) return key.length + (put?.value.length ?? 0) + compared;
+  const eventKey = key.length + 1 + input.POSITION_DIGITS;
+  return append.values.reduce((sum, value) => sum + eventKey + value.length, compared);
+}
+
+export function countOfAll(items: CheckedItem[]): number {
+  return items.reduce((sum, { write }) => sum + (write.append?.values.length ?? 1), 0);
 }
 
 export function sizeOfAll(items: CheckedItem[]): number {
@@ -262,6 +286,17 @@ export function increment(key: api.Bytes, by: bigint | number, options: api.Writ
   return keyWrite("increment", key, { increment: { by: input.toAmount(by) } }, options);
 }
 
+export function append(
+  log: api.Bytes,
+  value: api.Bytes,
+  options: api.AppendOptions,
+): Operation<bigint> {
+  const operation = keyWrite("append", log, { append: { values: [toValue(value)] } }, options);
+  const result = ({ write }: Answer) =>
+    expect(write?.position ? write.position : undefined, operation.write);
+  return { ...operation, result };
+}
+
 function actionOf(item: api.Item): pb.KeyWrite {
   switch (item.action) {
     case "put":
@@ -272,31 +307,60 @@ function actionOf(item: api.Item): pb.KeyWrite {
     }
     case "touch":
       return touchOf(item);
+    case "append":
+      return { append: { values: [toValue(item.value)] } };
     case "delete":
       return { delete: {} };
     case "check":
       if (CONDITIONS.some((name) => name in item)) return { check: {} };
       throw new TypeError("the check has no condition; give it one at least");
     default:
-      throw new TypeError("an item has no action; give put, delete, increment, touch or check");
+      throw new TypeError(
+        "an item has no action; give put, delete, increment, touch, check or append",
+      );
   }
 }
 
 /** Checks an item, and copies its bytes. */
 export function toItem(item: api.Item): CheckedItem {
   const action = actionOf(item);
-  const fields = action.put ? ["action", "key", "value"] : ["action", "key"];
+  const fields = (action.put ?? action.append) ? ["action", "key", "value"] : ["action", "key"];
   if (action.increment) fields.push("by");
   input.checkOptions(`the item ${item.action}`, item, [...fields, ...TERMS[item.action]]);
   return { key: input.toKey(item.key), write: withTerms(action, item) };
 }
 
+/** Adds an item of toItem() to the one item that its log may have. `appends` is by name. */
+export function mergeAppend(appends: Map<string, CheckedItem>, item: CheckedItem): void {
+  const earlier = appends.get(input.nameOf(item.key))?.write;
+  const { append, ttlMs, expiresAtMs } = item.write;
+  if (!earlier) {
+    appends.set(input.nameOf(item.key), item);
+  } else if (earlier.ttlMs === ttlMs && earlier.expiresAtMs === expiresAtMs) {
+    earlier.append?.values.push(...(append?.values ?? []));
+  } else {
+    throw new TypeError(
+      `the appends to the log ${quote(item.key)} differ in their expiry; not written; give all ` +
+        "of them the same one, or append them in separate calls",
+    );
+  }
+}
+
+/** The appends come first, because the partition of their logs must decide the transaction. */
 export function toItems(items: readonly (api.Item | api.EmptyRange)[]): AnyItem[] {
-  return (input.toArray("the list of items", items) as typeof items).map((item) => {
-    if (item.action !== "empty") return toItem(item);
-    input.checkOptions("the item empty", item, ["action", ...input.RANGE]);
-    return { empty: input.toRange(item) };
-  });
+  const appends = new Map<string, CheckedItem>();
+  const others: AnyItem[] = [];
+  for (const item of input.toArray("the list of items", items) as typeof items) {
+    if (item.action === "empty") {
+      input.checkOptions("the item empty", item, ["action", ...input.RANGE]);
+      others.push({ empty: input.toRange(item) });
+    } else if (item.action === "append") {
+      mergeAppend(appends, toItem(item));
+    } else {
+      others.push(toItem(item));
+    }
+  }
+  return [...appends.values(), ...others];
 }
 
 function toBatchItem({ key, write }: CheckedItem): pb.BatchItem {
@@ -317,8 +381,9 @@ export function atomic(
   }
   const key = (writes[0] ?? ranges[0])?.key;
   if (!key) throw new RangeError(`the ${name} is empty; it has 1 operation to ${MAX_ITEMS}`);
-  if (writes.length > MAX_ITEMS) {
-    throw new RangeError(`the ${name} has ${writes.length} operations, the limit is ${MAX_ITEMS}`);
+  const count = countOfAll(writes);
+  if (count > MAX_ITEMS) {
+    throw new RangeError(`the ${name} has ${count} operations, the limit is ${MAX_ITEMS}`);
   }
   const bytes = sizeOfAll(writes);
   input.checkSize(`the ${name}`, "items", bytes);
@@ -328,11 +393,16 @@ export function atomic(
       written,
       actualVersion = 0n,
       failedKey,
+      positions: last,
     } = expect(answer.batch ?? answer.transact, write);
     if (answer.transact?.rangeFailed)
       return { written: false, actualVersion, failedKey, rangeFailed: true };
     if (!written) return { written, actualVersion, failedKey };
-    return answer.batch ? { written, version: answer.batch.version } : { written };
+    const done = answer.batch ? { written, version: answer.batch.version } : { written };
+    if (!writes[0]?.write.append) return done;
+    const logs = writes.filter((item) => item.write.append);
+    const positions = logs.map(({ key }, at) => ({ key, position: expect(last[at], write) }));
+    return { ...done, positions };
   };
   const request = name === "batch" ? { batch: write } : { transact: write };
   return { name, key, request, bytes, write, givenId: givenIdOf(options), result };

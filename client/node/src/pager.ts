@@ -10,7 +10,7 @@ export const MAX_PAGE_KEYS = 10_000;
 export const MAX_PAGE_BYTES = 3 << 20;
 
 /** After a page that has taken so many milliseconds, the longest one might not arrive in time. */
-const SLOW_PAGE = 500;
+export const SLOW_PAGE = 500;
 
 /** What a call wants to read. */
 export interface Scan {
@@ -31,6 +31,23 @@ export function operationOf(scan: ScanRequest): Operation<ScanResponse> {
     bytes: scan.prefix.length + scan.start.length + scan.end.length + scan.after.length,
     result: (answer) => expect(answer.scan),
   };
+}
+
+/** Yields pages until `isDone`. While the caller works on one, `fetch` gets the next. */
+export async function* readingAhead<T>(
+  fetch: () => Promise<T>,
+  isDone: () => boolean,
+): AsyncGenerator<T, void> {
+  const start = () => {
+    const page = isDone() ? undefined : fetch();
+    page?.catch(() => undefined); // The error is thrown when the page is due, if it ever is.
+    return page;
+  };
+  for (let next = start(); next;) {
+    const page = await next;
+    next = start();
+    yield page;
+  }
 }
 
 export class Pager {
@@ -74,18 +91,9 @@ export class Pager {
     return page;
   }
 
-  /** Yields the remaining pages. While the caller works on one, `fetch` gets the next. */
-  async *rest(fetch = () => this.next()): AsyncGenerator<ScanResponse, void> {
-    const start = () => {
-      const page = this.isDone ? undefined : fetch();
-      page?.catch(() => undefined); // The error is thrown when the page is due, if it ever is.
-      return page;
-    };
-    for (let next = start(); next;) {
-      const page = await next;
-      next = start();
-      yield page;
-    }
+  /** Yields the remaining pages, which it gets with `fetch`. */
+  rest(fetch = () => this.next()): AsyncGenerator<ScanResponse, void> {
+    return readingAhead(fetch, () => this.isDone);
   }
 
   #turnToNextPartition(): boolean {

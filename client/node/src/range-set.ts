@@ -6,6 +6,7 @@ import type { KeyRange, RangeCheck, ScanRequest } from "./generated/kvd/v1/kv";
 import { nameOf } from "./input";
 import { toEntry } from "./operations";
 import { MAX_PAGE_BYTES, operationOf } from "./pager";
+import { MOST_RESERVED_RANGES, type Reservation, nameOfRange } from "./reservation";
 import { WANT_VALUES } from "./scan";
 import type { Entry } from "./types";
 
@@ -30,12 +31,24 @@ export function contains({ prefix, start, end }: KeyRange, key: Buffer): boolean
 export class RangeSet {
   /** The latest is first. */
   readonly #scans: Scanned[] = [];
+  readonly #asked = new Map<string, KeyRange>();
   #stamps = new Map<string, number>();
 
   constructor(
     private readonly engine: Engine,
+    private readonly reservation: Reservation,
     private readonly budget: Budget,
   ) {}
+
+  /** The ranges that the run has asked to scan, as far as one read can reserve them. */
+  get asked(): KeyRange[] {
+    return [...this.#asked.values()].slice(0, MOST_RESERVED_RANGES);
+  }
+
+  /** The names of the checked ranges. A reverse scan that ends early checks one with another. */
+  get checkedNames(): Set<string> {
+    return new Set(this.#scans.map(({ range }) => nameOfRange(range)));
+  }
 
   get checks(): RangeCheck[] {
     return [...this.#stamps.keys()].map((stamp) => ({ unchanged: Buffer.from(stamp, "latin1") }));
@@ -50,11 +63,18 @@ export class RangeSet {
 
   /** Reads until the range ends, or `limit` keys are not among the `deleted` ones. */
   async read(scan: ScanRequest, limit: number, deleted: Set<string>): Promise<Scanned> {
-    const [range, hasValues] = [{ ...scan }, scan.want === WANT_VALUES];
+    const asked = { prefix: scan.prefix, start: scan.start, end: scan.end };
+    if (!this.#asked.has(nameOfRange(asked))) this.#asked.set(nameOfRange(asked), asked);
+    await this.reservation.beforeScan(asked);
+    const holdsReservation = this.reservation.hasToken;
+    const [range, hasValues] = [{ ...asked }, scan.want === WANT_VALUES];
     const found: Scanned = { range, hasValues, entries: new Map(), stamps: new Map() };
     for (let [missing, deletions, after] = [limit, deleted.size, scan.after]; ;) {
       const request = { ...scan, ...PAGE, after, limit: Math.min(missing + deletions, MOST_KEYS) };
-      const page = await this.engine.run(operationOf(request), this.budget);
+      const page = await this.engine.run(
+        { ...operationOf(request), holdsReservation },
+        this.budget,
+      );
       checkLimits(found.stamps.set(nameOf(page.stamp), page.entries.length));
       for (const entry of page.entries) {
         found.entries.set(nameOf(entry.key), toEntry(entry.key, entry));

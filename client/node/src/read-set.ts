@@ -1,17 +1,21 @@
 // What one run of a transaction function has read, and whether that is the state of one moment.
 
 import { refusedWith } from "./errors";
-import { nameOf } from "./input";
-import { type CheckedItem, MAX_ITEMS } from "./operations";
+import type { KeyRange } from "./generated/kvd/v1/kv";
+import { MAX_VALUE_BYTES, nameOf } from "./input";
+import { type CheckedItem, MAX_COMPARED_BYTES, MAX_ITEMS } from "./operations";
+import { countOfAll, hasValue, sizeOfAll } from "./operations";
 import type { Reservation } from "./reservation";
 import type { Entry } from "./types";
-
-/** A reservation has ended by itself after this time. */
-const LONGEST_RELEASE = 1000;
 
 interface Read {
   key: Buffer;
   entry: Entry | undefined;
+}
+
+/** Such a key is compared by its value, because a renewal changes its version. */
+function isRenewable(read: Read): read is Read & { entry: Entry } {
+  return read.entry?.expiresAt !== undefined && read.entry.value.length <= MAX_COMPARED_BYTES;
 }
 
 export class ReadSet {
@@ -30,17 +34,38 @@ export class ReadSet {
     return [...this.used.values()].map(({ key }) => key);
   }
 
+  /** The conditions for a run that does not commit. */
   get checks(): CheckedItem[] {
-    return [...this.used.values()].map(({ key, entry }) => ({
+    const checks = [...this.used.values()].map(({ key, entry }) => ({
       key,
       write: { check: {}, ifVersion: entry?.version ?? 0n },
     }));
+    return this.#toleratingRenewals(checks);
+  }
+
+  /** Returns `items`, which are by name, with the conditions that the reads still hold. */
+  withChecks(items: ReadonlyMap<string, CheckedItem>): CheckedItem[] {
+    const checked = new Map(items);
+    const addCheck = ([name, { key, entry }]: [string, Read]) => {
+      const write = items.get(name)?.write ?? { check: {} };
+      checked.set(name, { key, write: { ...write, ifVersion: entry?.version ?? 0n } });
+    };
+    for (const read of this.used) addCheck(read);
+    const needed = [...checked.values()];
+    // These checks only end the reservation of their keys.
+    for (const read of this.unused) if (!checked.has(read[0])) addCheck(read);
+    const all = [...checked.values()];
+    const fits = countOfAll(all) <= MAX_ITEMS && sizeOfAll(all) <= MAX_VALUE_BYTES;
+    return this.#toleratingRenewals(fits ? all : needed);
   }
 
   /** Does nothing if the values are too large for one read. */
-  async prefetch(keys: Buffer[]): Promise<void> {
+  async prefetch(keys: Buffer[], ranges: KeyRange[]): Promise<void> {
     try {
-      await this.#fetch(keys, this.unused);
+      const entries = await (ranges.length > 0
+        ? this.reservation.readWithRanges(keys, ranges)
+        : this.reservation.read(keys));
+      if (entries && keys.length > 0) this.#note(keys, entries, this.unused);
     } catch (error) {
       if (!refusedWith(error, "VALUE_TOO_LARGE", "BAD_REQUEST")) throw error;
     }
@@ -55,7 +80,7 @@ export class ReadSet {
     }
     const missing = keys.filter((key) => !this.used.has(nameOf(key)));
     if (missing.length === 0) return;
-    await this.track(this.#fetch(missing, this.used));
+    await this.track(this.#fetch(missing));
   }
 
   /** The run waits for this read, and fails if it does. */
@@ -75,25 +100,61 @@ export class ReadSet {
       await this.release();
       return undefined;
     }
-    const current = await this.reservation.release(this.#keysToRelease());
-    const used = [...this.used.values()];
-    return used.find(({ entry }, at) => entry?.version !== current[at]?.version)?.key;
+    const renewable = [...this.used.values()].filter(isRenewable);
+    const changed = await this.#confirmValues(renewable);
+    // The other keys are read afterwards, so equal versions prove their values for that moment too.
+    const others = [...this.used.values()].filter((read) => !isRenewable(read));
+    const keys = this.#withUnused(others.map(({ key }) => key));
+    if (keys.length === 0) return changed;
+    const current = await this.reservation.readAndRelease(keys, { omitValues: true });
+    return changed ?? others.find(({ entry }, at) => entry?.version !== current[at]?.version)?.key;
   }
 
   /** Ends the reservation, if there is one. Never fails. */
   async release(): Promise<void> {
-    if (!this.reservation.hasToken || this.#moments === 0) return;
-    await this.reservation.release(this.#keysToRelease(), LONGEST_RELEASE).catch(() => undefined);
+    await this.reservation.release(this.#withUnused(this.keys));
   }
 
-  /** The used keys come first. */
-  #keysToRelease(): Buffer[] {
-    const unused = [...this.unused.values()].slice(0, Math.max(0, MAX_ITEMS - this.used.size));
-    return [...this.keys, ...unused.map(({ key }) => key)];
+  /** Returns a key whose value has changed. */
+  async #confirmValues(reads: (Read & { entry: Entry })[]): Promise<Buffer | undefined> {
+    const keys = reads.map(({ key }) => key);
+    if (keys.length === 0) return undefined;
+    try {
+      const current = await this.reservation.readAndRelease(keys, { acceptsParts: true });
+      return reads.find(({ entry }, at) => !current[at] || !hasValue(current[at], entry.value))
+        ?.key;
+    } catch (error) {
+      if (!refusedWith(error, "VALUE_TOO_LARGE")) throw error;
+      return keys[0]; // The old values would have fitted into one read.
+    }
   }
 
-  async #fetch(keys: Buffer[], into: Map<string, Read>): Promise<void> {
-    const entries = await this.reservation.read(keys);
+  /** Compares the values of renewable keys that are only checked, while the commit has room. */
+  #toleratingRenewals(items: CheckedItem[]): CheckedItem[] {
+    let room = MAX_VALUE_BYTES - sizeOfAll(items);
+    return items.map((item) => {
+      const { key, write } = item;
+      const read = write.check && (this.used.get(nameOf(key)) ?? this.unused.get(nameOf(key)));
+      if (!read || !isRenewable(read)) return item;
+      const { value } = read.entry;
+      // The guard of a lock compares a value already, and must not be replaced by another one.
+      if (write.ifValue ? !write.ifValue.equals(value) : value.length > room) return item;
+      if (!write.ifValue) room -= value.length;
+      return { key, write: { check: {}, ifValue: value } };
+    });
+  }
+
+  /** Adds the keys that were only prefetched, as far as one read has room for them. */
+  #withUnused(keys: Buffer[]): Buffer[] {
+    const unused = [...this.unused.values()].slice(0, Math.max(0, MAX_ITEMS - keys.length));
+    return [...keys, ...unused.map(({ key }) => key)];
+  }
+
+  async #fetch(keys: Buffer[]): Promise<void> {
+    this.#note(keys, await this.reservation.read(keys), this.used);
+  }
+
+  #note(keys: Buffer[], entries: (Entry | undefined)[], into: Map<string, Read>): void {
     this.#moments++;
     keys.forEach((key, at) => {
       // Of two concurrent reads of a key the first counts, so that the run sees one value.

@@ -22,8 +22,9 @@ import { ShedError } from "./status";
 export const LEAST_TIME = 50;
 
 export function firstLimit(operation: Operation): number {
-  const { read, scan, transact } = operation.request;
+  const { read, scan, transact, readEvents, trimEvents } = operation.request;
   if (read?.reserve) return 3000;
+  if (readEvents ?? trimEvents) return 1500;
   if (read && read.keys.length > MAX_ITEMS) return 1500;
   return (scan ?? operation.snapshot ?? transact?.items.at(-1)?.range) ? 1500 : 300;
 }
@@ -65,7 +66,7 @@ export class Retry {
     this.#last = error;
     if (took > this.limit / 2) this.limit = Math.min(2 * this.limit, 20_000);
     if (error instanceof RefusedError) return this.#onRefusal(error, address);
-    if (this.id) this.isUnanswered = true;
+    if (this.id ?? this.operation.isIdempotentWrite) this.isUnanswered = true;
     this.passedOver.add(address);
     return error instanceof ShedError ? this.#backOff() : 0;
   }
@@ -94,6 +95,7 @@ export class Retry {
     if (this.id && (this.isUnanswered || wasSentBefore)) {
       return this.#unknown(what, isForgotten ? undefined : formatId(this.id));
     }
+    if (this.isUnanswered) return this.#unknown(what, undefined);
     if (this.budget.aborted) return this.budget.aborted.reason;
     const refusal = this.#refusal ?? this.#notAdmitted;
     if (refusal) {
@@ -142,8 +144,9 @@ export class Retry {
   #unknown(what: string, requestId: string | undefined): OutcomeUnknownError {
     const cause: unknown = this.budget.aborted?.reason ?? this.#last;
     const why = this.budget.aborted || this.#isStopped ? messageOf(cause) : this.#noAnswer();
-    const advice = requestId
-      ? (this.operation.advice ?? `repeat it with requestId "${requestId}"`)
+    const mayRepeat = requestId ?? this.operation.isIdempotentWrite;
+    const advice = mayRepeat
+      ? (this.operation.advice ?? `repeat it with requestId "${requestId ?? ""}"`)
       : "read the key";
     const message = `${what}: ${why}; the write may or may not be applied; ${advice}`;
     return new OutcomeUnknownError(message, requestId, { cause });

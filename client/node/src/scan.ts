@@ -58,9 +58,9 @@ export function requestOf(options: ScanOptions, want: ScanRequest_Want): ScanReq
   return { ...range, limit, want, consistency, reverse, ...fixed };
 }
 
-export function toLimit(limit: number): number {
+export function toLimit(limit: number, of = "the scan"): number {
   if (Number.isInteger(limit) && limit >= 1) return limit;
-  throw new RangeError(`the limit of the scan is ${limit}; give a whole number, 1 or more`);
+  throw new RangeError(`the limit of ${of} is ${limit}; give a whole number, 1 or more`);
 }
 
 /** Needs an answer of every partition. */

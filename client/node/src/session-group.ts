@@ -1,4 +1,5 @@
-// The keys of a session in one partition. One batch writes them all, so they have one expiry time.
+// The keys of a session in one partition. Their writes take turns, and one batch renews them all.
+// proto/README.md has the rules, under "Sessions".
 
 import type { Budget } from "./budget";
 import type { Engine } from "./engine";
@@ -6,8 +7,8 @@ import { OutcomeUnknownError, RefusedError, TimeoutError, refusedWith } from "./
 import { KeyWrite_Touch_IfEnd } from "./generated/kvd/v1/kv";
 import { nameOf } from "./input";
 import { stopwatch } from "./lock";
-import { type CheckedItem, atomic, get, hasValue, urgent } from "./operations";
-import type { BatchResult, ItemFailed } from "./types";
+import { type CheckedItem, atomic, get, hasValue, read, urgent } from "./operations";
+import type { BatchResult, ItemFailed, WriteResult } from "./types";
 
 /** What a group needs of its session. */
 export interface Owner {
@@ -29,6 +30,8 @@ interface Held extends Pair {
   version: bigint;
   /** It is taken to have expired. */
   isAbsent: boolean;
+  /** The milliseconds since its last successful write was first sent. */
+  age: () => number;
 }
 
 interface Batch {
@@ -41,12 +44,16 @@ interface Batch {
   requestId?: string | undefined;
 }
 
+const isClaim = ({ items }: Batch) => items[0]?.write.ifExists === false;
+
 export class SessionGroup {
+  /** The key whose last write is oldest is first. */
   readonly #keys = new Map<string, Held>();
-  /** Of the last written batch. */
-  #age = stopwatch();
   #unanswered: Batch | undefined;
-  #turn: Promise<unknown> | undefined;
+  #isWriting = false;
+  #isRenewing = false;
+  /** Wakes the calls that wait for their turn. */
+  readonly #waiting: (() => void)[] = [];
 
   constructor(
     private readonly engine: Engine,
@@ -54,68 +61,104 @@ export class SessionGroup {
   ) {}
 
   get isDue(): boolean {
-    if (this.#turn) return false;
-    if (this.#unanswered) return true;
-    return this.#keys.size > 0 && this.#age() >= this.owner.ttl / 3;
+    if (this.#isRenewing) return false;
+    const [oldest] = this.#keys.values();
+    return this.#unanswered !== undefined || (oldest?.age() ?? 0) >= this.owner.ttl / 3;
   }
 
-  /** Renews or restores all keys, together with a put if there is one. */
-  write(budget: Budget, put?: Pair): Promise<void> {
+  put(budget: Budget, put: Pair, onlyIfAbsent: boolean): Promise<WriteResult> {
+    const write = { put, ttlMs: BigInt(this.owner.ttl), ...(onlyIfAbsent && { ifExists: false }) };
     return this.#inTurn(budget, async () => {
-      while (put ?? this.#keys.size > 0) {
-        if (put) this.owner.admit(put, this);
-        if (await this.#send(this.#newBatch(put), budget)) return;
-      }
+      this.owner.admit(put, this);
+      const result = await this.#send(
+        { items: [{ ...put, write }], put, age: stopwatch() },
+        budget,
+      );
+      return result.written ? result : { written: false, actualVersion: result.actualVersion };
     });
+  }
+
+  /** Renews or restores all keys. It goes before the writes that wait, which may be many. */
+  async renew(budget: Budget): Promise<void> {
+    const renewAll = async () => {
+      for (let mayRead = true; this.#keys.size > 0;) {
+        const result = await this.#send(this.#newRenewal(), budget);
+        if (result.written) return;
+        mayRead = await this.#onFailedRenewal(result, mayRead, budget);
+      }
+    };
+    this.#isRenewing = true;
+    await this.#inTurn(budget, renewAll, "first").finally(() => (this.#isRenewing = false));
   }
 
   /** Gives up a key, or else all, and deletes what nobody else has written. */
   remove(budget: Budget, only?: Buffer): Promise<void> {
     return this.#inTurn(budget, async () => {
-      let items = [...this.#keys.values()]
-        .filter(({ key }) => only?.equals(key) ?? true)
-        .map(({ key, version }) => ({ key, write: { delete: {}, ifVersion: version } }));
-      for (const { key } of items) this.#drop(key);
-      while (items.length > 0) {
+      let own = [...this.#keys.values()].filter(({ key }) => only?.equals(key) ?? true);
+      for (const { key } of own) this.#drop(key);
+      for (let mayRead = true; own.length > 0;) {
+        const items = own.map(({ key, version }) => ({
+          key,
+          write: { delete: {}, ifVersion: version },
+        }));
         const result = await this.engine.run(atomic("batch", items, {}), budget);
-        items = items.filter(({ key }) => !result.written && !key.equals(result.failedKey));
+        if (result.written) return;
+        own = own.filter(({ key }) => !key.equals(result.failedKey));
+        if (!mayRead) continue;
+        const versions = await this.#versionsOf(own, budget);
+        if (versions) own = own.filter(({ version }, at) => version === versions[at]);
+        else mayRead = false;
       }
     });
   }
 
   /** Calls `work` once all earlier writes of the group are answered. */
-  async #inTurn(budget: Budget, work: () => Promise<void>): Promise<void> {
+  async #inTurn<T>(budget: Budget, work: () => Promise<T>, place?: "first"): Promise<T> {
     const notWritten = (): unknown =>
       budget.aborted?.reason ??
       new TimeoutError("an earlier write of the session has no answer yet; not written; try again");
-    while (this.#turn && !budget.isOver) await budget.race(this.#turn);
-    if (this.#turn) throw notWritten();
-    const done = this.#settle(budget).then(work, (error: unknown) => {
-      throw error instanceof OutcomeUnknownError ? notWritten() : error;
-    });
-    const leave = () => (this.#turn = undefined);
-    this.#turn = done.then(leave, leave);
-    await done;
+    if (this.#isWriting) {
+      const { promise: turn, resolve: wake }: PromiseWithResolvers<void> = Promise.withResolvers();
+      this.#waiting[place ? "unshift" : "push"](wake);
+      await budget.race(turn);
+      const at = this.#waiting.indexOf(wake);
+      if (at >= 0) {
+        this.#waiting.splice(at, 1);
+        throw notWritten();
+      }
+    }
+    this.#isWriting = true;
+    try {
+      await this.#settle(budget).catch((error: unknown) => {
+        throw error instanceof OutcomeUnknownError ? notWritten() : error;
+      });
+      return await work();
+    } finally {
+      const wake = this.#waiting.shift();
+      this.#isWriting = wake !== undefined;
+      wake?.();
+    }
   }
 
-  #newBatch(put: Pair | undefined): Batch {
+  #newRenewal(): Batch {
     const ttlMs = BigInt(this.owner.ttl);
     const touch = { ifEnd: KeyWrite_Touch_IfEnd.IF_END_UNSPECIFIED };
-    const items: Batch["items"] = put ? [{ ...put, write: { put, ttlMs } }] : [];
-    for (const { key, value, version, isAbsent } of this.#keys.values()) {
-      if (put?.key.equals(key)) continue;
+    const items = [...this.#keys.values()].map(({ key, value, version, isAbsent }) => {
       const write = isAbsent ? { put: { value }, ifVersion: 0n } : { touch, ifVersion: version };
-      items.push({ key, value, write: { ...write, ttlMs } });
-    }
-    return { items, put, age: stopwatch() };
+      return { key, value, write: { ...write, ttlMs } };
+    });
+    return { items, put: undefined, age: stopwatch() };
   }
 
-  /** Sends a batch, or repeats it, and takes note of its outcome. Returns whether it is written. */
-  async #send(batch: Batch, budget: Budget): Promise<boolean> {
+  /** Sends a batch, or repeats it, and takes note of what it has written. */
+  async #send(batch: Batch, budget: Budget): Promise<BatchResult> {
     const { items, put, requestId } = batch;
     let result;
     try {
-      const operation = { ...atomic("batch", items, { requestId }), advice: "put it again" };
+      const advice = isClaim(batch)
+        ? "delete it through the session, and claim it again"
+        : "put it again";
+      const operation = { ...atomic("batch", items, { requestId }), advice };
       result = (await this.engine.run(put ? operation : urgent(operation), budget)) as BatchResult;
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError)) {
@@ -127,9 +170,8 @@ export class SessionGroup {
       throw new OutcomeUnknownError(error.message, undefined, { cause: error.cause });
     }
     if (result.written) for (const item of items) this.#onWritten(batch, item, result.version);
-    else this.#onFailed(result);
     this.#finish(batch);
-    return result.written;
+    return result;
   }
 
   #finish({ put }: Batch): void {
@@ -139,20 +181,56 @@ export class SessionGroup {
 
   #onWritten({ age }: Batch, { key, value }: Pair, version: bigint): void {
     if (this.#keys.get(nameOf(key))?.isAbsent) this.owner.onRestored(key);
-    this.#keys.set(nameOf(key), { key, value, version, isAbsent: false });
-    this.#age = age;
+    this.#keys.delete(nameOf(key));
+    this.#keys.set(nameOf(key), { key, value, version, isAbsent: false, age });
+  }
+
+  /**
+   * An answer names only one failed key, so this reads all the others. Returns false if the
+   * session has no right to do that.
+   */
+  async #onFailedRenewal(
+    { failedKey, actualVersion }: ItemFailed,
+    mayRead: boolean,
+    budget: Budget,
+  ): Promise<boolean> {
+    const failed = this.#keys.get(nameOf(failedKey));
+    const others = [...this.#keys.values()].filter((held) => held !== failed);
+    if (failed) this.#judge(failed, actualVersion);
+    const versions = mayRead ? await this.#versionsOf(others, budget) : undefined;
+    for (const [at, held] of others.entries()) {
+      if (versions) this.#judge(held, versions[at] ?? 0n);
+      else if (actualVersion === 0n && this.#mayHaveExpired(held)) held.isAbsent = true;
+    }
+    return versions !== undefined;
   }
 
   /** Tells a key that has expired from one that somebody else has written or deleted. */
-  #onFailed({ failedKey, actualVersion }: ItemFailed): void {
-    const held = this.#keys.get(nameOf(failedKey));
-    if (held?.version === actualVersion) {
+  #judge(held: Held, actualVersion: bigint): void {
+    if (actualVersion === held.version) {
       held.isAbsent = false;
-    } else if (actualVersion === 0n && this.#age() >= 0.9 * this.owner.ttl) {
-      for (const each of this.#keys.values()) each.isAbsent = true;
+    } else if (actualVersion === 0n && this.#mayHaveExpired(held)) {
+      held.isAbsent = true;
     } else {
-      this.#drop(failedKey);
-      this.owner.onDropped(failedKey);
+      this.#drop(held.key);
+      this.owner.onDropped(held.key);
+    }
+  }
+
+  #mayHaveExpired({ age }: Held): boolean {
+    return age() >= 0.9 * this.owner.ttl;
+  }
+
+  /** An absent key has the version 0n. Returns undefined without the right to read the keys. */
+  async #versionsOf(pairs: Pair[], budget: Budget): Promise<bigint[] | undefined> {
+    if (pairs.length === 0) return [];
+    const keys = pairs.map(({ key }) => key);
+    try {
+      const operation = urgent(read(keys, { omitValues: true, acceptsParts: true }));
+      return (await this.engine.run(operation, budget)).entries.map((each) => each?.version ?? 0n);
+    } catch (error) {
+      if (refusedWith(error, "PERMISSION_DENIED")) return undefined;
+      throw error;
     }
   }
 
@@ -170,6 +248,12 @@ export class SessionGroup {
       });
     }
     if (!batch || !this.#unanswered) return;
+    // Another client may have claimed the key with the same value.
+    if (!isClaim(batch)) await this.#adopt(batch, budget);
+    this.#finish(batch);
+  }
+
+  async #adopt(batch: Batch, budget: Budget): Promise<void> {
     const reads = batch.items.map(({ key }) =>
       this.engine.run(get(key, {}, { acceptsParts: true }), budget),
     );
@@ -182,6 +266,5 @@ export class SessionGroup {
       const isNew = entry?.expiresAt && entry.version !== this.#keys.get(nameOf(item.key))?.version;
       if (isNew && hasValue(entry, item.value)) this.#onWritten(batch, item, entry.version);
     });
-    this.#finish(batch);
   }
 }

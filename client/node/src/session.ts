@@ -3,10 +3,11 @@
 import type { Budget } from "./budget";
 import type { Engine } from "./engine";
 import { ClosedError, OutcomeUnknownError, RefusedError, isOutage } from "./errors";
-import { CALL, MAX_VALUE_BYTES, checkFunction, checkOptions, nameOf, toKey, toTtl } from "./input";
+import { CALL, MAX_VALUE_BYTES, checkFunction, checkOptions, nameOf } from "./input";
+import { toFlag, toKey, toTtl } from "./input";
 import { MAX_ITEMS, partitionOf, toValue } from "./operations";
 import { type Owner, type Pair, SessionGroup } from "./session-group";
-import type { Bytes, CallOptions } from "./types";
+import type { Bytes, CallOptions, WriteResult } from "./types";
 
 export interface SessionOptions {
   /** Milliseconds that the keys outlive a dead process. Default: 10,000. */
@@ -17,6 +18,11 @@ export interface SessionOptions {
   onRestored?: ((key: Buffer) => unknown) | undefined;
 }
 
+export interface ClaimOptions extends CallOptions {
+  /** The key is written only if it is absent. A key of this session counts as existing too. */
+  ifExists: false;
+}
+
 /** Timers stand still during a suspend, so the keys are looked at this often. */
 const LONGEST_NAP = 250;
 
@@ -24,7 +30,7 @@ const bytesOf = ({ key, value }: Pair) => key.length + value.length;
 const tagOf = (name: string) => /^[^{]*\{([^}]+)\}/.exec(name)?.[1];
 
 /**
- * Renews up to 1000 keys and 4 MiB after each third of its TTL. Keys with one {tag} expire
+ * Renews up to 1000 keys and 4 MiB after each third of its TTL. Keys with one {tag} are renewed
  * together. It keeps the process alive until it or its client is closed.
  */
 export class Session {
@@ -35,6 +41,8 @@ export class Session {
   readonly #groups = new Map<number, SessionGroup>();
   /** By key, also of a put that is not answered yet. */
   readonly #homes = new Map<string, { group: SessionGroup; bytes: number }>();
+  /** The sum of `bytes` of all homes. */
+  #bytes = 0;
   #closing: Promise<void> | undefined;
   #hasWarned = false;
 
@@ -55,12 +63,27 @@ export class Session {
     void this.#keep(engine.budget({ signal: this.#ended.signal, timeout: Infinity }));
   }
 
+  /**
+   * Claims a key that nobody has. A claim can be lost in an outage, so it does not replace a lock.
+   * After an OutcomeUnknownError, call delete() before you claim the key again.
+   */
+  put(key: Bytes, value: Bytes, options: ClaimOptions): Promise<WriteResult>;
   /** After an OutcomeUnknownError the session finds out by itself whether it has the key. */
-  async put(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<void> {
-    const put = { key: toKey(key), value: toValue(value) };
-    const budget = this.#begin(options);
-    const group = this.#homeOf(nameOf(put.key)) ?? (await this.#locate(put.key, budget));
-    await group.write(budget, put);
+  put(key: Bytes, value: Bytes, options?: CallOptions): Promise<void>;
+  async put(
+    key: Bytes,
+    value: Bytes,
+    options: CallOptions & { ifExists?: unknown } = {},
+  ): Promise<unknown> {
+    const pair = { key: toKey(key), value: toValue(value) };
+    const budget = this.#begin(options, "ifExists");
+    const ifExists = toFlag("ifExists", options.ifExists);
+    if (ifExists) {
+      throw new TypeError("ifExists of a session's put is true; give false, or leave it out");
+    }
+    const group = this.#homeOf(nameOf(pair.key)) ?? (await this.#locate(pair.key, budget));
+    const result = await group.put(budget, pair, ifExists === false);
+    return ifExists === false ? result : undefined;
   }
 
   /** Removes a key if it is still the session's. */
@@ -89,8 +112,8 @@ export class Session {
     if (errors.length > 0) throw errors.find((e) => e instanceof OutcomeUnknownError) ?? errors[0];
   }
 
-  #begin(options: CallOptions): Budget {
-    checkOptions("a write of a session", options, CALL);
+  #begin(options: CallOptions, ...further: string[]): Budget {
+    checkOptions("a write of a session", options, [...CALL, ...further]);
     this.#ended.signal.throwIfAborted();
     return this.#engine.budget(options);
   }
@@ -114,14 +137,16 @@ export class Session {
     this.#ended.signal.throwIfAborted();
     const old = this.#homes.get(nameOf(put.key))?.bytes ?? 0;
     const bytes = Math.max(old, bytesOf(put));
-    const total = this.#homes.values().reduce((sum, home) => sum + home.bytes, bytes - old);
+    const total = this.#bytes + bytes - old;
     if (total > MAX_VALUE_BYTES || (old === 0 && this.#homes.size >= MAX_ITEMS)) {
       throw new RangeError(`a session has at most ${MAX_ITEMS} keys and 4 MiB; make another`);
     }
     this.#homes.set(nameOf(put.key), { group, bytes });
+    this.#bytes = total;
   }
 
   #recount(key: Buffer, held: Pair | undefined, group: SessionGroup): void {
+    this.#bytes += (held ? bytesOf(held) : 0) - (this.#homes.get(nameOf(key))?.bytes ?? 0);
     if (held) this.#homes.set(nameOf(key), { group, bytes: bytesOf(held) });
     else this.#homes.delete(nameOf(key));
   }
@@ -148,7 +173,7 @@ export class Session {
 
   async #renew(group: SessionGroup, budget: Budget): Promise<void> {
     try {
-      await group.write(budget);
+      await group.renew(budget);
       this.#hasWarned = false;
     } catch (error) {
       if (!(error instanceof RefusedError) || this.#hasWarned) return;

@@ -5,19 +5,20 @@ import { type Budget, between, now } from "./budget";
 import { sendCommit } from "./commit";
 import type { Engine } from "./engine";
 import { LockLostError, RefusedError, isOutage, quote } from "./errors";
+import type { KeyRange } from "./generated/kvd/v1/kv";
 import { nameOf } from "./input";
 import { guardFailed } from "./lock";
 import * as operations from "./operations";
 import { RangeSet } from "./range-set";
 import { ReadSet } from "./read-set";
-import { type HotKeys, Reservation } from "./reservation";
+import { type HotSpots, Reservation, nameOfRange } from "./reservation";
 import { LEAST_TIME } from "./retry";
 import { Transaction } from "./transaction";
 
 interface Conflict {
   changed: Buffer;
   isAtCommit: boolean;
-  /** `changed` is the start of a range. Ranges have no reservations. */
+  /** `changed` is the start of a range. */
   isOfRange?: true | undefined;
 }
 
@@ -28,29 +29,36 @@ export class TransactCall<T> {
 
   constructor(
     private readonly engine: Engine,
-    private readonly hotKeys: HotKeys,
+    private readonly hot: HotSpots,
     private readonly body: (tx: Transaction) => T | Promise<T>,
     private readonly budget: Budget,
   ) {
-    this.#reservation = new Reservation(engine, hotKeys, budget);
+    this.#reservation = new Reservation(engine, hot, budget);
   }
 
   async run(): Promise<T> {
-    let toPrefetch: Buffer[] = [];
+    let [keys, ranges]: [Buffer[], KeyRange[]] = [[], []]; // The next run begins with these.
     for (let runs = 1; ; runs++) {
       const reads = new ReadSet(this.#reservation);
-      if (toPrefetch.length > 0) await reads.prefetch(toPrefetch);
+      const scans = new RangeSet(this.engine, this.#reservation, this.budget);
+      this.#reservation.beginRun();
+      if (keys.length + ranges.length > 0) await reads.prefetch(keys, ranges);
       const begun = now();
-      const outcome = await this.#runOnce(reads);
+      const outcome = await this.#runOnce(new Transaction(reads, scans), reads);
       if ("result" in outcome) return outcome.result;
       // Reads that could not be confirmed are repeated as one read, which needs no confirmation.
       // If that does not help, the function chooses keys by what it reads, and has to reserve.
-      const rereads = !outcome.isAtCommit && !outcome.isOfRange;
+      const { isAtCommit, isOfRange } = outcome;
+      const rereads = !isAtCommit && !isOfRange;
       const onlyRereads = rereads && runs === 1;
-      const reserves = !onlyRereads && !outcome.isOfRange && this.#reservation.isPossible;
-      toPrefetch = reserves || rereads ? reads.keys : [];
-      if (outcome.isOfRange) await reads.release();
-      else if (!onlyRereads) this.hotKeys.add(reads.keys);
+      const { isPossible, isPossibleForRanges } = this.#reservation;
+      const reserves = isOfRange ? isPossibleForRanges : isPossible && !onlyRereads;
+      keys = reserves || rereads ? reads.keys : [];
+      ranges = reserves && isOfRange ? scans.asked : [];
+      if (ranges.length > 0) this.#reservation.onRangeConflict(ranges);
+      await this.#reservation.release([], new Set(scans.asked.map(nameOfRange)));
+      if (isOfRange && !reserves) await reads.release();
+      else if (!onlyRereads) this.hot.add(reads.keys, ranges);
       else if (this.budget.left > LEAST_TIME) continue;
       const took = now() - begun;
       const pause = reserves ? 0 : backOff(runs, took);
@@ -63,8 +71,7 @@ export class TransactCall<T> {
     }
   }
 
-  async #runOnce(reads: ReadSet): Promise<Outcome<T>> {
-    const tx = new Transaction(reads, new RangeSet(this.engine, this.budget));
+  async #runOnce(tx: Transaction, reads: ReadSet): Promise<Outcome<T>> {
     let result;
     try {
       result = await tx.run(this.engine, this.body);
@@ -104,7 +111,10 @@ export class TransactCall<T> {
   ): Promise<Outcome<T>> {
     const { token } = this.#reservation;
     const answer = await sendCommit(this.engine, { items, result }, token, this.budget);
-    if (answer.written) return { result };
+    if (answer.written) {
+      await this.#reservation.release([], tx.ranges.checkedNames);
+      return { result };
+    }
     const { failedKey: changed, rangeFailed: isOfRange } = answer;
     if (!isOfRange && tx.guards.has(nameOf(changed))) {
       if (!reads.used.has(nameOf(changed))) throw guardFailed(changed);

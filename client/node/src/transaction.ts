@@ -3,14 +3,21 @@
 import { types } from "node:util";
 import { RefusedError, quote } from "./errors";
 import type { KeyWrite, ScanRequest } from "./generated/kvd/v1/kv";
-import { EMPTY, MAX_VALUE_BYTES, RANGE, checkFunction, checkOptions, nameOf } from "./input";
+import { EMPTY, RANGE, checkFunction, checkOptions, nameOf } from "./input";
 import { toAmount, toBound, toKey, toKeys } from "./input";
 import { type Guard, Lock, guardFailed } from "./lock";
-import { type CheckedItem, EXPIRY, MAX_ITEMS, sizeOfAll, toItem } from "./operations";
+import {
+  type CheckedItem,
+  EVENT_EXPIRY,
+  EXPIRY,
+  MAX_ITEMS,
+  mergeAppend,
+  toItem,
+} from "./operations";
 import { type RangeSet, contains } from "./range-set";
 import type { ReadSet } from "./read-set";
 import { type ScanOptions, WANT_KEYS, WANT_VALUES, requestOf, toLimit } from "./scan";
-import type { Bytes, Entry, Expiry, Item, Range } from "./types";
+import type { Bytes, Entry, EventExpiry, Expiry, Item, Range } from "./types";
 import { allowingReads, refusingReads } from "./unchecked";
 
 export type TransactionScanOptions = Range & Pick<ScanOptions, "limit" | "reverse">;
@@ -23,6 +30,7 @@ export class Transaction {
   readonly ranges: RangeSet;
   readonly #reads: ReadSet;
   readonly #writes = new Map<string, CheckedItem>();
+  readonly #appends = new Map<string, CheckedItem>();
   #isOver = false;
 
   /** @internal */
@@ -93,6 +101,16 @@ export class Transaction {
     this.#writes.set(nameOf(bytes), { key: bytes, write });
   }
 
+  /**
+   * Adds an event to a log at the commit, without a conflict with other appends. The run's reads do
+   * not see it. All logs of a run need the same {tag}, and all events of one log the same expiry.
+   */
+  append(log: Bytes, value: Bytes, expiry: EventExpiry = {}): void {
+    this.#checkRunning();
+    checkOptions("an append of a transaction function", expiry, EVENT_EXPIRY);
+    mergeAppend(this.#appends, toItem({ action: "append", key: log, value, ...expiry }));
+  }
+
   /** The call throws LockLostError, and writes nothing, unless `lock` is held at the commit. */
   require(lock: Lock): void {
     this.#checkRunning();
@@ -114,10 +132,11 @@ export class Transaction {
     return allowingReads(read);
   }
 
-  /** Drops the writes of this run so far. */
+  /** Drops the writes and appends of this run so far. */
   discard(): void {
     this.#checkRunning();
     this.#writes.clear();
+    this.#appends.clear();
   }
 
   /** @internal A failed read fails the run, even if the function has caught its error. */
@@ -137,28 +156,24 @@ export class Transaction {
       await this.#reads.finish();
     }
     if (this.#reads.errors.length > 0) throw this.#reads.errors[0];
+    for (const [name, { key }] of this.#appends) {
+      if (!this.#writes.has(name)) continue;
+      throw new TypeError(
+        `the transaction appends to the log ${quote(key)} and also writes that key, which is the ` +
+          "log's counter; not written; do one of the two in another transaction",
+      );
+    }
     return result;
   }
 
   /** @internal The items of the commit. Empty: the run writes nothing. */
   items(): CheckedItem[] {
-    if (this.#writes.size === 0) return [];
-    const items = new Map(this.#writes);
-    const addCondition = (key: Buffer, condition: KeyWrite) => {
-      const write = items.get(nameOf(key))?.write ?? { check: {} };
-      items.set(nameOf(key), { key, write: { ...write, ...condition } });
-    };
-    for (const { key, ifValue } of this.guards.values()) addCondition(key, { ifValue });
-    for (const { key, entry } of this.#reads.used.values()) {
-      addCondition(key, { ifVersion: entry?.version ?? 0n });
+    const items = new Map([...this.#appends, ...this.#writes]); // Appends must come first.
+    if (items.size === 0) return [];
+    for (const [name, { key, ifValue }] of this.guards) {
+      items.set(name, { key, write: { ...(items.get(name)?.write ?? { check: {} }), ifValue } });
     }
-    const needed = [...items.values()];
-    // These checks only end the reservation of their keys.
-    for (const [name, { key, entry }] of this.#reads.unused) {
-      if (!items.has(name)) addCondition(key, { ifVersion: entry?.version ?? 0n });
-    }
-    const all = [...items.values()];
-    return all.length <= MAX_ITEMS && sizeOfAll(all) <= MAX_VALUE_BYTES ? all : needed;
+    return this.#reads.withChecks(items);
   }
 
   async #scan(scan: ScanRequest, limit: number): Promise<Entry[]> {

@@ -57,12 +57,21 @@ export interface WriteOptions extends RepeatOptions, Conditions, Expiry {}
 export interface DeleteOptions extends RepeatOptions, Conditions {}
 export interface TouchOptions extends RepeatOptions, TouchTerms {}
 
-/** One key of a batch or a transaction. */
+/** Set one at most. It applies to the event, never to the counter of its log. */
+export type EventExpiry = Pick<Expiry, "ttl" | "expiresAt">;
+
+export interface AppendOptions extends RepeatOptions, EventExpiry {}
+
+/**
+ * One key of a batch or a transaction, or an event for the log `key`. All logs of one call must
+ * have the same {tag}, and all events for one log the same expiry.
+ */
 export type Item =
   | ({ action: "put"; key: Bytes; value: Bytes } & Conditions & Expiry)
   | ({ action: "delete" | "check"; key: Bytes } & Conditions)
   | ({ action: "increment"; key: Bytes; by?: bigint | number | undefined } & Conditions & Expiry)
-  | ({ action: "touch"; key: Bytes } & TouchTerms);
+  | ({ action: "touch"; key: Bytes } & TouchTerms)
+  | ({ action: "append"; key: Bytes; value: Bytes } & EventExpiry);
 
 /** The keys that satisfy each field that is given. */
 export interface Range {
@@ -114,9 +123,14 @@ export interface ItemFailed extends NotWritten {
   rangeFailed?: true;
 }
 
+export interface Appended {
+  /** Set if there were appends: each log in the order of the items, with its last position. */
+  positions?: { key: Buffer; position: bigint }[];
+}
+
 export type WriteResult = Written | NotWritten;
-export type BatchResult = Written | ItemFailed;
-export type TransactResult = { written: true } | ItemFailed;
+export type BatchResult = (Written & Appended) | ItemFailed;
+export type TransactResult = ({ written: true } & Appended) | ItemFailed;
 
 /** `result` is what the function has returned. If it is not committed, it never will be. */
 export type Settled<T = unknown> = { committed: true; result: T } | { committed: false };

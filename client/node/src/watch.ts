@@ -1,15 +1,16 @@
 // Follows keys without a gap: when its node fails or falls silent, a watch resumes at another.
 
 import type { StatusObject } from "@grpc/grpc-js";
-import { type Budget, between, now } from "./budget";
+import { type Budget, now } from "./budget";
 import type { Connection } from "./connection";
 import type { Engine } from "./engine";
-import { KvdError, RefusedError, TimeoutError, refusedWith } from "./errors";
+import { KvdError, RefusedError, TimeoutError } from "./errors";
 import * as pb from "./generated/kvd/v1/kv";
 import { CALL, EMPTY, checkFunction, checkOptions, toBound, toBytes, toFlag, toKey } from "./input";
 import type { Nodes } from "./nodes";
 import { OpenUpdate } from "./open-update";
 import { markParts } from "./operations";
+import { OutageReporter } from "./outages";
 import { brokenOff, fromCall } from "./status";
 import type { Bytes } from "./types";
 import { WatchFilter, nodeToken } from "./watch-filter";
@@ -82,6 +83,15 @@ export interface WatchUpdate {
   times?: Map<number, Date>;
 }
 
+/** @internal What the client's own watches set beside the options of a program. */
+export interface WatchUse {
+  /** Names the watch in warnings. */
+  what: string;
+  withEvents?: boolean;
+  /** Called each time that a call ends or no node can be reached. */
+  onFailure?: () => void;
+}
+
 const OPTIONS = [
   "prefix",
   "key",
@@ -95,18 +105,14 @@ const OPTIONS = [
   "onOutage",
 ];
 const KINDS = [undefined, "put", "deleted", "expired", "restart"] as const;
-const PROGRESS = 1000;
+export const PROGRESS = 1000;
 const LEAST_SILENCE = 3 * PROGRESS;
 const CONNECT_WITHIN = 2000;
 
 /** A call that has lasted this long ends an outage, even if it is still catching up. */
 const STEADY_AFTER = 5000;
 
-/** With a longer timeout, a watch that has never reached a node warns after WARN_AFTER. */
-const LONG_TIMEOUT = 5000;
-const WARN_AFTER = 1000;
-
-function requestOf(options: WatchOptions): pb.WatchRequest {
+function requestOf(options: WatchOptions, { withEvents = false }: WatchUse): pb.WatchRequest {
   checkOptions("a watch", options, [...OPTIONS, ...CALL]);
   if (options.onOutage !== undefined) checkFunction("onOutage", options.onOutage);
   const prefix = toBound("the prefix", options.prefix ?? EMPTY);
@@ -125,6 +131,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     acceptsParts: true,
     intervalMs: 0,
     snapshotForParts: false,
+    withEvents,
   };
 }
 
@@ -148,11 +155,13 @@ function toUpdate(events: WatchEvent[], last: pb.WatchResponse): WatchUpdate {
   return { ...update, times: new Map(times) };
 }
 
+/** @internal */
 export async function* watch(
   engine: Engine,
   options: WatchOptions,
+  use: WatchUse = { what: "a watch" },
 ): AsyncGenerator<WatchUpdate, void> {
-  const request = requestOf(options);
+  const request = requestOf(options, use);
   const strict = toFlag("strict", options.strict) ?? false;
   const restarts = toFlag("restarts", options.restarts) ?? false;
   const filter = new WatchFilter(request, { strict, restarts });
@@ -162,8 +171,9 @@ export async function* watch(
   const budget = engine.budget({ signal: options.signal, timeout: Infinity });
   const pool = engine.watchPool();
   const stopLearning = pool.nodes.keepLearning();
+  const outages = new OutageReporter(use.what, pool.nodes, timeout, options.onOutage);
   try {
-    yield* new Session(pool.nodes, request, filter, budget, timeout, options.onOutage).run();
+    yield* new Session(pool.nodes, request, filter, budget, outages, use).run();
   } finally {
     stopLearning();
     pool.watches--;
@@ -173,17 +183,14 @@ export async function* watch(
 class Session {
   readonly #passedOver = new Set<string>();
   #mostSilence = LEAST_SILENCE;
-  #pause = 0;
-  #hasWarned = false;
-  #outage: { since: number; cause: KvdError; isReported: boolean } | undefined;
 
   constructor(
     private readonly nodes: Nodes,
     private readonly request: pb.WatchRequest,
     private readonly filter: WatchFilter,
     private readonly budget: Budget,
-    private readonly timeout: number,
-    private readonly onOutage: WatchOptions["onOutage"],
+    private readonly outages: OutageReporter,
+    private readonly use: WatchUse,
   ) {}
 
   async *run(): AsyncGenerator<WatchUpdate, void> {
@@ -194,9 +201,7 @@ class Session {
       if (!connection) {
         this.#onFailure(this.nodes.unreachable());
         this.#passedOver.clear();
-        // The pause is random, so that the watchers of a failed node do not all return at once.
-        this.#pause = Math.min(Math.max(2 * this.#pause, 50), 1000);
-        await this.budget.sleep(between(this.#pause / 2, this.#pause));
+        await this.budget.sleep(this.outages.nextPause());
       } else if (connection.isOpen) {
         const error = yield* this.#follow(connection);
         this.#passedOver.add(connection.address);
@@ -249,9 +254,8 @@ class Session {
     this.request.resume = Buffer.from(resume);
     this.#mostSilence = LEAST_SILENCE;
     if (!isSteady) return;
-    this.#outage = undefined;
+    this.outages.onRecovery();
     this.#passedOver.clear();
-    this.#pause = 0;
   }
 
   /** The limit doubles, because a large update on a slow link looks like silence too. */
@@ -260,32 +264,8 @@ class Session {
     return new TimeoutError(`no answer from ${address}`);
   }
 
-  /** Whether another node, or the same one later, may serve the watch. */
-  #mayPass(error: KvdError): boolean {
-    return refusedWith(error, "DATA_DAMAGED") || this.nodes.guard.isWorthWaiting(error);
-  }
-
   #onFailure(error: KvdError): void {
-    if (!this.#mayPass(error)) throw error;
-    const outage = (this.#outage ??= { since: now(), cause: error, isReported: false });
-    // A refusal says more than the silence of the other nodes.
-    if (error instanceof RefusedError || !(outage.cause instanceof RefusedError)) {
-      outage.cause = error;
-    }
-    if (now() - outage.since >= WARN_AFTER) this.#warnIfNeverReached(error);
-    if (now() - outage.since < this.timeout) return;
-    if (this.onOutage) this.onOutage(outage.cause);
-    else if (!outage.isReported) warnOfOutage("a watch", outage.cause);
-    this.#outage = { since: now(), cause: error, isReported: true };
+    this.use.onFailure?.();
+    this.outages.onFailure(error);
   }
-
-  #warnIfNeverReached(error: KvdError): void {
-    if (this.#hasWarned || this.nodes.wasEverReached || this.timeout <= LONG_TIMEOUT) return;
-    this.#hasWarned = true;
-    warnOfOutage("a watch or mirror", error);
-  }
-}
-
-export function warnOfOutage(what: string, error: Error): void {
-  process.emitWarning(`${what} waits for the cluster, and goes on: ${error.message}`, "KvdOutage");
 }

@@ -2,7 +2,7 @@
 
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "kvd-client";
+import { Client, type Item } from "kvd-client";
 
 interface Store {
   get(key: string): PromiseLike<unknown>;
@@ -89,10 +89,57 @@ async function memory(client: Client, kind: string, prefix: string, seconds: num
   return { items, rss_mib: Array.from({ length: 10 }, tenth) };
 }
 
+/** Compares a follower with a scan of the same keys, and then with a watch of a key beside them. */
+async function events(client: Client, count: number) {
+  const log = `{bench-${Date.now()}}/events`;
+  const items = Array<Item>(1000).fill({ action: "append", key: log, value: VALUE });
+  for (let left = count; left > 0; left -= items.length) await client.batch(items.slice(0, left));
+  const rateOf = async (all: AsyncIterable<unknown>) => {
+    const [begun, each] = [performance.now(), all[Symbol.asyncIterator]()];
+    for (let left = count; left > 0; left--) await each.next();
+    const seconds = (performance.now() - begun) / 1000;
+    await each.return?.();
+    return Math.round(count / seconds);
+  };
+  const scan = await rateOf(client.scan({ prefix: `${log}/` }));
+  const follow = await rateOf(client.follow(log, { after: 0n }));
+
+  const [follower, watcher] = [
+    client.follow(log, { after: count }),
+    client.watch({ key: `${log}!` }),
+  ];
+  const changed = async () => {
+    while ((await watcher.next()).value?.events.length === 0);
+  };
+  const timeOf = async (wait: () => Promise<unknown>, write: () => Promise<unknown>) => {
+    const begun = performance.now();
+    const [arrivedAt] = await Promise.all([wait().then(() => performance.now()), write()]);
+    return arrivedAt - begun;
+  };
+  const [followed, watched]: [number[], number[]] = [[], []];
+  while (followed.length < 500) {
+    followed.push(
+      await timeOf(
+        () => follower.next(),
+        () => client.append(log, VALUE),
+      ),
+    );
+    watched.push(await timeOf(changed, () => client.put(`${log}!`, VALUE)));
+  }
+  const median = (times: number[]) => times.sort((a, b) => a - b)[times.length >> 1];
+  return {
+    per_second: { scan, follow },
+    median_ms: { watch: median(watched), follow: median(followed) },
+  };
+}
+
 const [mode = "", first = "", second = "", third = "", seconds = ""] = process.argv.slice(2);
 if (mode === "memory" && ["scan", "watch"].includes(first) && Number(seconds) > 0) {
   const client = new Client({ endpoints: second });
   console.log(JSON.stringify(await memory(client, first, third, Number(seconds))));
+} else if (mode === "events" && Number(second) > 0) {
+  using client = new Client({ endpoints: first, timeout: 60_000 });
+  console.log(JSON.stringify(await events(client, Number(second))));
 } else if (["kvd", "etcd"].includes(mode) && ["put", "get"].includes(second) && Number(seconds)) {
   const store = mode === "kvd" ? new Client({ endpoints: first }) : openEtcd(first);
   console.log(JSON.stringify(await speed(store, second, Number(third), Number(seconds))));

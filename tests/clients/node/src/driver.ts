@@ -18,7 +18,7 @@ interface Request {
   key_file?: string;
   insecure?: boolean;
   record_attempts?: boolean;
-  action: kvd.Item["action"] | "empty" | "scan" | "delete_prefix";
+  action: kvd.Item["action"] | "empty" | "get" | "scan" | "delete_prefix";
   key?: string;
   value?: string;
   keys: string[];
@@ -65,6 +65,9 @@ interface Request {
   resume?: string;
   wait_ms: number;
   what: string;
+  after?: string;
+  through: string;
+  mirrored?: boolean;
 }
 
 interface Call {
@@ -156,7 +159,11 @@ function entry(found: kvd.Entry | undefined): object {
 }
 
 function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult): object {
-  if (result.written) return "value" in result ? { written: true, sum: result.value } : result;
+  if (result.written) {
+    if ("value" in result) return { written: true, sum: result.value };
+    const positions = "positions" in result ? result.positions : undefined;
+    return { ...result, positions: positions?.map((each) => ({ ...each, key: text(each.key) })) };
+  }
   const failed_key = "failedKey" in result ? text(result.failedKey) : undefined;
   const range_failed = "rangeFailed" in result;
   return { written: false, actual_version: result.actualVersion, failed_key, range_failed };
@@ -190,6 +197,8 @@ async function perform(tx: kvd.Transaction, steps: Request[]): Promise<object> {
   const scans = [];
   for (const step of steps) {
     if (step.action === "put") tx.put(bytes(step.key), bytes(step.value), { ttl: step.ttl_ms });
+    if (step.action === "get") await tx.get(bytes(step.key));
+    if (step.action === "append") tx.append(bytes(step.key), bytes(step.value), terms(step));
     if (step.action === "delete") tx.delete(bytes(step.key));
     if (step.action === "increment") tx.increment(bytes(step.key), BigInt(step.by));
     if (step.action === "delete_prefix") await tx.deletePrefix(bytes(step.prefix));
@@ -214,6 +223,41 @@ const runFunction: Handler = (client, request, call) => {
   return client.transact(body, limits(request, call));
 };
 
+async function gate({ id, gate_after: delivered }: Request, call: Call): Promise<void> {
+  print({ id, note: { delivered } });
+  await Promise.race([aborted(call.proceed), aborted(call.cancel)]);
+}
+
+function reading(request: Request, call: Call): kvd.FollowOptions {
+  const after = request.after === undefined ? undefined : BigInt(request.after);
+  return { ...limits(request, call), after };
+}
+
+const events: Handler = async (client, request, call) => {
+  const all = [];
+  const summary = { count: 0, bytes: 0 };
+  const options = { ...reading(request, call), limit: request.limit };
+  for await (const { position, value } of client.events(bytes(request.key), options)) {
+    summary.count++;
+    if (request.summary) summary.bytes += value.length;
+    else all.push({ position, value: text(value) });
+  }
+  return request.summary ? summary : { events: all };
+};
+
+const follow: Handler = async (client, request, call) => {
+  let delivered = 0;
+  try {
+    for await (const event of client.follow(bytes(request.key), reading(request, call))) {
+      print({ id: request.id, note: { position: event.position, value: text(event.value) } });
+      if (++delivered === request.gate_after) await gate(request, call);
+    }
+  } catch (error) {
+    if (error !== call.cancel.signal.reason) throw error;
+  }
+  return {};
+};
+
 const scan: Handler = async (client, request, call) => {
   const entries = [];
   const summary = { count: 0, bytes: 0 };
@@ -221,10 +265,7 @@ const scan: Handler = async (client, request, call) => {
   for await (const each of reader.scan({ ...range(request), ...atomically(request, call) })) {
     if (request.summary) summary.bytes += each.value.length;
     else entries.push(entry(each));
-    if (++summary.count === request.gate_after) {
-      print({ id: request.id, note: { delivered: summary.count } });
-      await Promise.race([aborted(call.proceed), aborted(call.cancel)]);
-    }
+    if (++summary.count === request.gate_after) await gate(request, call);
     if (summary.count === request.take) break;
   }
   return request.summary ? summary : { entries };
@@ -322,9 +363,31 @@ const handlers: Record<string, Handler> = {
   session,
   mirror,
   session_put: async (_, r, call) => {
-    await sessions.get(r.target)?.put(bytes(r.key), bytes(r.value), limits(r, call));
+    const [session, key, value] = [sessions.get(r.target), bytes(r.key), bytes(r.value)];
+    if (r.if_exists === undefined) {
+      await session?.put(key, value, limits(r, call));
+      return { written: true };
+    }
+    const claim = { ...limits(r, call), ifExists: r.if_exists as false };
+    return { written: (await session?.put(key, value, claim))?.written };
+  },
+  mirror_sync: async (_, r, call) => {
+    await mirrors.get(r.client)?.sync(limits(r, call));
     return {};
   },
+  holder: async (client, r, call) => ({
+    holder: r.mirrored
+      ? mirrors.get(r.client)?.lockHolder(bytes(r.key))
+      : await client.lockHolder(bytes(r.key), limits(r, call)),
+  }),
+  append: async (client, r, call) => ({
+    position: await client.append(bytes(r.key), bytes(r.value), options(r, call)),
+  }),
+  events,
+  follow,
+  trim: async (client, r, call) => ({
+    deleted: await client.trim(bytes(r.key), { ...limits(r, call), through: BigInt(r.through) }),
+  }),
   session_delete: async (_, r, call) => {
     await sessions.get(r.target)?.delete(bytes(r.key), limits(r, call));
     return {};
@@ -414,7 +477,9 @@ async function handle(request: Request, call: Call): Promise<object> {
 
 function failure(error: unknown, call: Call): object {
   const message = error instanceof Error ? error.message : String(error);
-  if (error instanceof kvd.RefusedError) return { kind: "refused", message, reason: error.reason };
+  if (error instanceof kvd.RefusedError) {
+    return { kind: "refused", message, reason: error.reason, next_position: error.nextPosition };
+  }
   if (error instanceof kvd.OutcomeUnknownError) {
     return { kind: "unknown", message, request_id: error.requestId };
   }

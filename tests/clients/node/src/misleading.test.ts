@@ -22,6 +22,8 @@ const READS: Record<string, Read> = {
   keys: (client, options) => collect(client.keys(options)),
   scanPage: (client, options) => client.scanPage({ ...options, limit: 1 }),
   count: (client, options) => client.count({ ...options, prefix: "k" }),
+  lockHolder: (client, options) => client.lockHolder("k", options),
+  events: (client) => collect(client.events("{k}")),
 };
 
 describe("a client", { timeout: 5 * support.PATIENCE }, () => {
@@ -51,7 +53,8 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     const client = clientAt(t, node.address);
     for (const [call, read] of Object.entries(READS)) {
       await client.transact((tx) => tx.unchecked(() => read(client, {})));
-      if (call !== "read") await client.transact(() => read(client, { stale: true }));
+      if (call !== "read" && call !== "events")
+        await client.transact(() => read(client, { stale: true }));
     }
     await client.transact(async (tx) => {
       await tx.unchecked(() => client.get("k"));

@@ -1,4 +1,4 @@
-// The rules of snapshots, ranges and sessions that the driver protocol cannot express.
+// The rules of snapshots, ranges, mirrors and sessions that the driver protocol cannot express.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -86,6 +86,22 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
         }, 500).unref();`;
       assert.equal(await runScript(script, node.address), `${left}\n`);
     }
+  });
+
+  test("serves a steady stream of syncs, and ends a sync when its mirror closes", async (t) => {
+    const client = clientAt(t, node.address);
+    const mirror = await client.mirror("synced/");
+    const writer = async (key: string) => {
+      for (let round = 0; round < 5; round++) {
+        await client.put(key, `${round}`);
+        await mirror.sync();
+        assert.equal(mirror.getText(key), `${round}`);
+      }
+    };
+    await Promise.all(Array.from({ length: 20 }, (_, at) => writer(`synced/${at}`)));
+    const waiting = mirror.sync();
+    mirror.close();
+    await assert.rejects(waiting, kvd.ClosedError);
   });
 
   test("has at most 1000 keys in a session, and none after its end", async (t) => {

@@ -7,10 +7,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import * as net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { Client, type ClientOptions } from "kvd-client";
+import { Client, type ClientOptions, type WatchEvent } from "kvd-client";
 
 export const HERE = join(import.meta.dirname, "..");
 export const PACKAGE = join(HERE, "../../../client/node");
@@ -39,26 +40,21 @@ export interface DevNode {
   stop(): Promise<void>;
 }
 
-/** `kvd --dev` takes no port 0, so it gets one that was just free, and another if that is taken. */
 export async function startNode(): Promise<DevNode> {
-  const placeholder = net.createServer();
-  const address = `127.0.0.1:${await listen(placeholder)}`;
-  await once(placeholder.close(), "close");
-  const kvd = spawn(process.env.KVD_BIN ?? "kvd", ["--dev", "--listen", address]);
+  const kvd = spawn(process.env.KVD_BIN ?? "kvd", ["--dev", "--listen", "127.0.0.1:0"]);
   const kill = () => kvd.kill();
   process.once("exit", kill);
-  let [out, log] = ["", ""];
-  kvd.stdout.on("data", (data: Buffer) => (out += data.toString()));
+  let log = "";
   kvd.stderr.on("data", (data: Buffer) => (log += data.toString()));
-  const ended = once(kvd, "exit");
-  await Promise.race([ended, eventually(() => out.includes(address) || kvd.exitCode !== null)]);
-  if (kvd.exitCode === 69) return startNode();
-  assert.equal(kvd.exitCode, null, log);
+  await once(kvd, "spawn");
+  const ended = once(kvd, "close");
   const stop = async () => {
     kill();
     await ended;
   };
-  return { address, stop };
+  for await (const address of createInterface(kvd.stdout)) return { address, stop };
+  await ended;
+  assert.fail(log);
 }
 
 /** Passes connections on to `target`. Without a target it accepts them and says nothing. */
@@ -113,6 +109,16 @@ export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all = [];
   for await (const item of items) all.push(item);
   return all;
+}
+
+/** An event of the partition 0, for the tests of what handles a watch's updates. */
+export function eventOf(
+  kind: WatchEvent["kind"],
+  key: string,
+  fields: Partial<WatchEvent> = {},
+): WatchEvent {
+  const rest = { value: Buffer.of(), end: Buffer.of(), expiresAt: undefined, catchingUp: false };
+  return { kind, key: Buffer.from(key), version: 1n, partition: 0, ...rest, ...fields };
 }
 
 /** Fails unless the program ends by itself, with 0. */

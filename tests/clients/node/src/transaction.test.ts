@@ -142,7 +142,7 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     await assert.rejects(client.transact(look), kvd.LockLostError);
   });
 
-  test("takes a new version of a required lock that was read for a conflict", async (t) => {
+  test("takes the renewal of a required lock that was read for no conflict", async (t) => {
     const client = clientAt(t, node.address);
     const lock = await client.lock("renewed", { ttl: 600_000 });
     let runs = 0;
@@ -151,7 +151,49 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
       tx.put("renewed/by", (await tx.get("renewed")) ?? "");
       if (++runs === 1) await client.touch("renewed", { ttl: 600_000 });
     });
-    assert.equal(runs, 2);
+    assert.equal(runs, 1);
+  });
+
+  test("fails a function that has read another holder of a lock that it requires", async (t) => {
+    const client = clientAt(t, node.address);
+    const lock = await client.lock("taken", { ttl: 600_000 });
+    await client.put("taken", "another", { ttl: 600_000 });
+    const failing = client.transact(async (tx) => {
+      tx.require(lock);
+      tx.put("taken/by", (await tx.get("taken")) ?? "");
+    });
+    await assert.rejects(failing, kvd.LockLostError);
+  });
+
+  test("confirms the reads of keys that expire by their values", async (t) => {
+    const client = clientAt(t, node.address);
+    const ttl = 600_000;
+    const runsWith = async (change: () => Promise<unknown>) => {
+      await client.put("member", "old", { ttl });
+      let runs = 0;
+      await client.transact(async (tx) => {
+        await tx.get("member");
+        await tx.get("member/plan");
+        if (++runs === 1) await change();
+      });
+      return runs;
+    };
+    assert.equal(await runsWith(() => client.touch("member", { ttl })), 1);
+    assert.equal(await runsWith(() => client.put("member", "new", { ttl })), 2);
+    assert.equal(await runsWith(() => client.delete("member")), 2);
+    assert.equal(await runsWith(() => client.put("member/plan", "new")), 2);
+  });
+
+  test("compares versions where the commit has no room for values", async (t) => {
+    const client = clientAt(t, node.address);
+    const keys = Array.from({ length: 100 }, (_, at) => `{room}${at}`);
+    const value = Buffer.alloc(4096);
+    await client.batch(keys.map((key) => ({ action: "put", key, value, ttl: 600_000 })));
+    await client.transact(async (tx) => {
+      await tx.getMany(keys);
+      for (const name of "abcd") tx.put(`{room}${name}`, Buffer.alloc(1_000_000));
+    });
+    assert.equal(await client.count({ prefix: "{room}" }), 104);
   });
 
   test("settles with the result of the function, also that of a closed client", async (t) => {

@@ -1,0 +1,25 @@
+// The writes of a session to one partition, with an engine that writes every batch.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Budget } from "../../../../client/node/dist/budget.js";
+import type { Operation } from "../../../../client/node/dist/operations.js";
+import { SessionGroup } from "../../../../client/node/dist/session-group.js";
+
+test("a put writes only its key, and a renewal goes before the puts that wait", async () => {
+  const batches: string[] = [];
+  const run = ({ request }: Operation) => {
+    const items = request.batch?.items ?? [];
+    batches.push(
+      items.map(({ key, write }) => `${write?.put ? "put" : "touch"} ${key.toString()}`).join(),
+    );
+    return Promise.resolve({ written: true, version: 1n });
+  };
+  const owner = { ttl: 600_000, admit: () => undefined, recount: () => undefined };
+  const group = new SessionGroup({ run } as never, owner as never);
+  const budget = new Budget(Infinity, []);
+  const put = (key: string) =>
+    group.put(budget, { key: Buffer.from(key), value: Buffer.of() }, false);
+  await Promise.all([put("a"), put("b"), put("c"), group.renew(budget)]);
+  assert.deepEqual(batches, ["put a", "touch a", "put b", "put c"]);
+});
