@@ -65,8 +65,8 @@ func mergeAppend(appends []*pb.BatchItem, item Item) ([]*pb.BatchItem, error) {
 	at := slices.IndexFunc(appends, func(a *pb.BatchItem) bool { return string(a.Key) == item.key })
 	if at < 0 {
 		w := item.write
-		item.write = &pb.KeyWrite{
-			Action:    &pb.KeyWrite_Append_{Append: &pb.KeyWrite_Append{Values: slices.Clone(values)}},
+		events := &pb.KeyWrite_Append{Values: slices.Clone(values)}
+		item.write = &pb.KeyWrite{Action: &pb.KeyWrite_Append_{Append: events},
 			IfVersion: w.IfVersion, IfValue: w.IfValue, IfExists: w.IfExists, Expiry: w.Expiry}
 		return append(appends, item.encode()), nil
 	}

@@ -117,7 +117,7 @@ func TestAFollowerReadsTheLogOnlyIfAnUpdateLeavesADoubt(t *testing.T) {
 	}{
 		"progress":           {nil, 5, false},
 		"old events":         {[]Event{event(4), counter("4")}, 5, false},
-		"old and new events": {[]Event{event(5), event(6), counter("6"), event(7), counter("7")}, 7, false},
+		"old and new events": {[]Event{event(5), counter("5"), event(6), counter("6")}, 6, false},
 		"beyond the counter": {[]Event{event(6), event(7), counter("6")}, 6, false},
 		"without a counter":  {[]Event{event(6)}, 5, false},
 		"a gap":              {[]Event{event(6), event(8), counter("8")}, 6, true},
@@ -128,7 +128,8 @@ func TestAFollowerReadsTheLogOnlyIfAnUpdateLeavesADoubt(t *testing.T) {
 		"a restart":          {[]Event{{Kind: EventRestart}}, 5, true},
 	} {
 		f := follower{counter: 3, hasCounter: true, logReader: logReader{client: c, ctx: ctx,
-			log: "{l}", position: 5, left: noLimit, yield: func(LogEvent, error) bool { return true }}}
+			log: "{l}", position: 5, left: noLimit,
+			yield: func(LogEvent, error) bool { return true }}}
 		mustRead := f.take(Update{Events: test.events, CaughtUp: true})
 		equal(t, []any{name, f.position, mustRead}, []any{name, test.position, test.mustRead})
 	}

@@ -137,11 +137,9 @@ func counterOf(event *Event) (counter uint64, isNumber bool) {
 
 // positionOf returns 0 unless the key is that of an event of the log.
 func positionOf(key, log string) uint64 {
-	if len(key) != len(log)+eventSuffixBytes || !strings.HasPrefix(key, log) || key[len(log)] != '/' {
-		return 0
-	}
-	position, err := strconv.ParseUint(key[len(log)+1:], 10, 63)
-	if err != nil {
+	digits, isBelowLog := strings.CutPrefix(key, log+"/")
+	position, err := strconv.ParseUint(digits, 10, 63)
+	if !isBelowLog || len(digits) != positionDigits || err != nil {
 		return 0
 	}
 	return position

@@ -61,8 +61,8 @@ type Mirror struct {
 	obstacle      atomic.Pointer[error] // The last error since the mirror has caught up.
 	syncs         mirrorSyncs
 
-	// The watch and the timer of a hold both change the mirror. This lock lets one of them do so and
-	// run the callbacks, and guards the fields below it. Take it before mu.
+	// The watch and the timer of a hold both change the mirror. This lock lets one of them do so
+	// and run the callbacks, and guards the fields below it. Take it before mu.
 	updating sync.Mutex
 	hold     mirrorHold
 	holdEnd  *time.Timer   // It is nil unless the table is frozen.

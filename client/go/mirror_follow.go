@@ -36,7 +36,7 @@ func (m *Mirror) follow() {
 		m.onBreak()
 		refusal, hasParts := as[*RefusedError](err), errors.Is(err, ErrHasParts)
 		isTokenRefused := refusal != nil && refusal.Metadata["field"] == "resume"
-		// After a key with parts the token would bring the same event again, even once it is deleted.
+		// After a key with parts the token would repeat its event, even once the key is deleted.
 		if isTokenRefused || hasParts {
 			w.request.Resume = nil
 			m.beginAnew()

@@ -20,7 +20,8 @@ type mirrorTable struct {
 	soonest  time.Time            // No key expires earlier. Zero: none expires.
 
 	// While the table is frozen, it takes updates but shows its former state. frozen has that state
-	// for each key that was written since, with version 0 if the key was absent. Otherwise it is nil.
+	// for each key that was written since, with version 0 if the key was absent. Otherwise
+	// frozen is nil.
 	frozen     map[string]Event
 	frozenAsOf time.Time
 }
@@ -70,7 +71,9 @@ func (t *mirrorTable) shown(key string) (Event, bool) {
 	return t.unlessExpired(held, t.frozenAsOf)
 }
 
-func (t *mirrorTable) newest(key string) (Event, bool) { return t.unlessExpired(t.keys[key], t.asOf) }
+func (t *mirrorTable) newest(key string) (Event, bool) {
+	return t.unlessExpired(t.keys[key], t.asOf)
+}
 
 // unlessExpired hides a key whose time is up, because its event may come later.
 func (t *mirrorTable) unlessExpired(held Event, asOf time.Time) (Event, bool) {

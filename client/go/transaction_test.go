@@ -276,7 +276,8 @@ func openWithBusyRange(t *testing.T, conflicts int, refusal Reason) (*Client, fu
 		}
 		if commit := r.GetTransact(); commit != nil {
 			seen = append(seen, "commit")
-			isWritten := int(commit.RequestId.Sequence) > conflicts // A repetition gets the same answer.
+			// A repetition of a commit gets the same answer.
+			isWritten := int(commit.RequestId.Sequence) > conflicts
 			return &answer{Result: &pb.PipelineResponse_Answer_Transact{
 				Transact: &pb.TransactResponse{Written: isWritten, RangeFailed: !isWritten}}}
 		}
