@@ -1,15 +1,23 @@
 """Sessions: their limits, callbacks, and writes whose outcome only a read can tell."""
 
 import asyncio
+import math
 import queue
 from typing import Any
 
 import pytest
-from conftest import PATIENCE
+from conftest import PATIENCE, eventually
 
 import kvd
 from kvd._core.caller import Caller, Operation
 from kvd._core.session_keys import SessionKeys
+from kvd._core.session_writer import SessionWriter
+
+
+def make_renewal_due(session: kvd.Session) -> None:
+    """A key is then older than a third of a TTL of 3600 s, but cannot have expired."""
+    (writer,) = session._writers.values()
+    next(iter(writer.keys.own.values())).written_at -= 1800
 
 
 def test_a_callback_may_put_a_dropped_key_again(client: kvd.Client, key: str) -> None:
@@ -22,7 +30,7 @@ def test_a_callback_may_put_a_dropped_key_again(client: kvd.Client, key: str) ->
     with client.session(3600, on_dropped=put_again) as session:
         session.put(f"{{{key}}}a", "own")
         client.put(f"{{{key}}}a", "other")
-        session.put(f"{{{key}}}b", "own")
+        make_renewal_due(session)
         done.get(timeout=PATIENCE)
         assert client.get(f"{{{key}}}a") == b"again"
     assert client.count(f"{{{key}}}") == 0
@@ -45,13 +53,58 @@ def test_a_session_takes_no_more_than_one_batch_can_renew(client: kvd.Client, ke
 def test_a_session_does_not_adopt_an_equal_value_that_never_expires() -> None:
     keys = SessionKeys(ttl=10)
     entries: list[kvd.Entry | None] = [kvd.Entry(b"own", b"v", 7, 9), kvd.Entry(b"other", b"v", 8)]
-    keys.adopt({b"own": b"v", b"other": b"v"}, entries)
+    keys.adopt({b"own": b"v", b"other": b"v"}, entries, 0)
     assert list(keys.own) == [b"own"]
 
 
+def test_each_key_is_judged_by_the_time_of_its_own_write() -> None:
+    keys = SessionKeys(ttl=10)
+    keys.on_written({b"old": b"", b"as old": b""}, version=1, sent_at=0)
+    keys.on_written({b"new": b""}, version=2, sent_at=3)
+    assert keys.oldest_write() == 0
+    keys.on_failed(b"old", 0, at=9)
+    assert [type(item) for item in keys.renewals()] == [kvd.Put, kvd.Put, kvd.Touch]
+    keys.judge(b"as old", 1, at=9)
+    keys.judge(b"new", 0, at=9)
+    assert [type(item) for item in keys.renewals()] == [kvd.Put, kvd.Touch]
+    assert keys.news == [("dropped", b"new")]
+
+
+def test_a_renewal_does_not_wait_behind_all_puts() -> None:
+    writer, order = SessionWriter(kvd.aio.Client(), ttl=10), list[str]()
+
+    async def write(name: str) -> None:
+        async with writer.turn(math.inf, is_urgent=name == "renewal"):
+            await asyncio.sleep(0)
+            order.append(name)
+
+    async def main() -> None:
+        await asyncio.gather(*map(write, ["a", "b", "c", "renewal"]))
+
+    asyncio.run(main())
+    assert order == ["a", "renewal", "b", "c"]
+
+
+def test_one_read_finds_all_keys_that_another_client_has_deleted(key: str) -> None:
+    attempts, dropped = list[kvd.Attempt](), list[bytes]()
+    keys = [f"{{{key}}}{number}" for number in range(20)]
+    with (
+        kvd.Client(on_attempt=attempts.append) as client,
+        client.session(3600, on_dropped=dropped.append) as session,
+    ):
+        for each in keys:
+            session.put(each, "")
+        client.batch(map(kvd.Delete, keys[5:]))
+        attempts.clear()
+        make_renewal_due(session)
+        eventually(lambda: len(dropped) == 15)
+        assert [each.operation for each in attempts if not each.error] == ["batch", "read", "batch"]
+
+
+@pytest.mark.parametrize("is_claim", [False, True])
 @pytest.mark.parametrize("is_forgotten", [False, True])
-def test_a_session_takes_over_the_keys_of_a_cancelled_put(
-    key: str, monkeypatch: pytest.MonkeyPatch, is_forgotten: bool
+def test_a_session_takes_over_the_key_of_a_cancelled_put_unless_it_is_a_claim_in_doubt(
+    key: str, monkeypatch: pytest.MonkeyPatch, is_forgotten: bool, is_claim: bool
 ) -> None:
     run, dropped = Caller._run, list[bytes]()
 
@@ -71,8 +124,9 @@ def test_a_session_takes_over_the_keys_of_a_cancelled_put(
             async with client.session(3600, on_dropped=dropped.append) as session:
                 await session.put(f"{{{key}}}a", "a")
                 with pytest.raises(asyncio.CancelledError):
-                    await session.put(f"{{{key}}}b", "b")
-            assert (await client.count(f"{{{key}}}"), dropped) == (0, [])
+                    await session.put(f"{{{key}}}b", "b", if_exists=False if is_claim else ...)
+            left = int(is_claim and is_forgotten)
+            assert (await client.count(f"{{{key}}}"), dropped) == (left, [])
 
     monkeypatch.setattr(Caller, "_run", lose_the_answer)
     asyncio.run(main())

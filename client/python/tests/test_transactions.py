@@ -14,6 +14,9 @@ from kvd._core.hot_keys import HotKeys
 from kvd._core.nodes import Connection
 from kvd._core.retry import advice_to_repeat
 from kvd._core.runtime import now
+from kvd._core.workspace import Workspace
+from kvd._core.writes import item_messages
+from kvd.v1 import kv_pb2 as pb
 
 Sent = list[Any]
 
@@ -141,6 +144,97 @@ def test_a_client_that_may_not_reserve_reads_all_the_same(
     deny_reads_with("reserve", monkeypatch)
     heat(client, key)
     assert client.transact(lambda transaction: transaction.get(key)) is None
+
+
+@pytest.mark.parametrize("ending", ["commit", "confirmation", "scan"])
+@pytest.mark.parametrize(
+    ("value", "runs"),
+    [(b"same", 1), (b"other", 2), (bytes(4097), 2)],
+    ids=["renewed", "changed", "large"],
+)
+def test_only_a_small_key_may_be_renewed_during_a_run(
+    client: kvd.Client, key: str, ending: str, value: bytes, runs: int
+) -> None:
+    seen: list[bytes | None] = []
+
+    def look(transaction: kvd.Transaction) -> None:
+        seen.append(transaction.get(key))
+        transaction.get(f"{key}/large")
+        if len(seen) == 1:
+            client.put(key, b"same" if len(value) < 4096 else value, ttl=3600)
+        if ending == "commit":
+            transaction.put(f"{key}/out", "")
+        elif ending == "scan":
+            transaction.scan(f"{key}/empty/")
+
+    client.put_many({key: value, f"{key}/large": bytes(5000)}, ttl=3600)
+    client.transact(look)
+    assert len(seen) == runs
+
+
+def test_values_are_compared_as_far_as_the_commit_has_room() -> None:
+    workspace = Workspace()
+    found = pb.GetResponse(found=True, value=bytes(4096), version=7, expires_in_ms=1)
+    workspace.learn(dict.fromkeys([b"a", b"b", b"written"], found))
+    for key in workspace.fetched:
+        workspace.get(key)
+    workspace.write(b"written", bytes((4 << 20) - 5000), {})
+    written, a, b = item_messages("transaction", workspace.items())
+    assert (written.if_version, a.write.if_version, b.write.if_version) == (7, 0, 7)
+    assert a.write.if_value == found.value
+
+
+def steps_of(sent: Sent) -> list[str]:
+    """Names each request, with the last letters of its ranges. "!" means `excludes_writers`."""
+
+    def step(request: Any) -> str:
+        if isinstance(request, pb.TransactRequest):
+            return "commit"
+        ranges = "".join(each.prefix.decode()[-1] for each in request.ranges)
+        verb = "reserve" if request.reserve else "release"
+        return f"{verb} {ranges}{'!' * request.excludes_writers}"
+
+    return list(map(step, sent))
+
+
+def test_a_range_is_reserved_after_a_conflict_and_against_all_writers_after_the_next(
+    client: kvd.Client, key: str, sent: Sent
+) -> None:
+    names = iter("aab")
+
+    def write(transaction: kvd.Transaction) -> None:
+        name = next(names)
+        transaction.scan(f"{{{key}}}{name}")
+        transaction.put(key, "")
+        if name == "a":
+            client.increment(f"{{{key}}}a")
+
+    client.transact(write)
+    first, second = ["commit"], ["reserve a", "commit"]
+    assert steps_of(sent) == [*first, *second, "reserve a!", "reserve b!", "commit", "release a!"]
+
+
+def test_a_run_that_only_confirms_releases_its_range(
+    client: kvd.Client, key: str, sent: Sent
+) -> None:
+    client._caller.hot_ranges.add([f"{key}/a".encode()], now() + PATIENCE)
+    for _ in range(2):
+        client.transact(lambda transaction: transaction.scan(f"{key}/a"))
+    assert steps_of(sent) == ["reserve a", "commit", "release a", "commit"]
+
+
+def test_a_call_that_may_not_reserve_a_range_asks_only_once(
+    client: kvd.Client, key: str, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    def write(transaction: kvd.Transaction) -> None:
+        if [entry.value for entry in transaction.scan(f"{key}/a")] != [b"2"]:
+            client.increment(f"{key}/a")
+        transaction.put(key, "")
+
+    deny_reads_with("ranges", monkeypatch)
+    sent = request.getfixturevalue("sent")  # It also records the requests that are denied.
+    client.transact(write)
+    assert steps_of(sent) == ["commit", "reserve a", "commit", "commit"]
 
 
 def test_only_the_latest_keys_stay_hot_and_not_for_long() -> None:

@@ -16,7 +16,7 @@ import kvd
 clients: dict[str, kvd.aio.Client] = {}
 mirrors: dict[str, kvd.aio.Mirror] = {}
 locks: dict[int, kvd.aio.Lock] = {}
-watches: dict[int, kvd.aio.Watch] = {}
+watches: dict[int, kvd.aio.Watch | kvd.aio.Follower] = {}
 tasks: dict[int, asyncio.Task[None]] = {}
 snapshots: dict[int, kvd.aio.Snapshot] = {}
 sessions: dict[int, kvd.aio.Session] = {}
@@ -109,7 +109,7 @@ class Request:
             for action, given in steps:
                 fields = {name: each for name, each in given.items() if name != "stop_at"}
                 found = getattr(transaction, action)(**fields)
-                if action in ("scan", "delete_prefix"):
+                if action in ("get", "scan", "delete_prefix"):
                     found = await found
                 if action == "scan":
                     scans.append(wire.entries(found)["entries"])
@@ -131,8 +131,8 @@ class Request:
             wire.send(self._request, note={"open": True})
             await gates[self._id].wait()
 
-    async def session_put(self, target: int, **arguments: Any) -> None:
-        await sessions[target].put(**arguments)
+    async def session_put(self, target: int, **arguments: Any) -> Json:
+        return {"written": await sessions[target].put(**arguments)}
 
     async def session_delete(self, target: int, **arguments: Any) -> None:
         await sessions[target].delete(**arguments)
@@ -155,6 +155,19 @@ class Request:
                 break
         return loop.answer()
 
+    async def events(self, **arguments: Any) -> Json:
+        loop = wire.ScanLoop(self._request, arguments)
+        async for event in self._client.events(**arguments):
+            loop.add(event)
+        return loop.answer()
+
+    async def follow(self, timeout: Any = None, **arguments: Any) -> None:
+        loop = wire.ScanLoop(self._request, arguments)
+        follower = watches[self._id] = self._client.follow(**arguments)
+        async for event in follower:
+            if loop.add(event):
+                await gates[self._id].wait()
+
     async def watch(self, timeout: Any = None, **arguments: Any) -> None:
         watch = watches[self._id] = self._client.watch(**arguments)
         async for update in watch.updates():
@@ -171,6 +184,14 @@ class Request:
 
     async def mirror_updates(self) -> Json:
         return wire.take_all(updates[self._name])
+
+    async def mirror_sync(self, **arguments: Any) -> None:
+        await mirrors[self._name].sync(**arguments)
+
+    async def holder(self, key: bytes, mirrored: bool = False, timeout: Any = None) -> Json:
+        if mirrored:
+            return wire.holder(mirrors[self._name].lock_holder(key))
+        return wire.holder(await self._client.lock_holder(key, timeout=timeout))
 
     async def mirrored(self) -> Json:
         return wire.entries(list(mirrors[self._name].entries()))
@@ -193,6 +214,7 @@ class Request:
     async def cancel(self, target: int) -> None:
         if target in watches:
             watches.pop(target).close()
+            gates[target].set()
         elif target in locks or target in snapshots or target in sessions:
             gates[target].set()
         elif target in tasks:

@@ -18,12 +18,13 @@ import kvd
 clients: dict[str, kvd.Client] = {}
 mirrors: dict[str, kvd.Mirror] = {}
 locks: dict[int, kvd.Lock] = {}
-watches: dict[int, kvd.Watch] = {}
+watches: dict[int, kvd.Watch | kvd.Follower] = {}
 snapshots: dict[int, kvd.Snapshot] = {}
 sessions: dict[int, kvd.Session] = {}
 updates: dict[str, list[Json]] = collections.defaultdict(list)
 attempts: dict[str, list[kvd.Attempt]] = {}
 unsettled: dict[int, kvd.OutcomeUnknownError] = {}
+cancelled: set[int] = set()  # A thread may begin its request after that of its `cancel`.
 gates: dict[int, threading.Event] = collections.defaultdict(threading.Event)
 
 
@@ -130,8 +131,8 @@ class Request:
             wire.send(self._request, note={"open": True})
             self._gate.wait()
 
-    def session_put(self, target: int, **arguments: Any) -> None:
-        sessions[target].put(**arguments)
+    def session_put(self, target: int, **arguments: Any) -> Json:
+        return {"written": sessions[target].put(**arguments)}
 
     def session_delete(self, target: int, **arguments: Any) -> None:
         sessions[target].delete(**arguments)
@@ -154,9 +155,23 @@ class Request:
                 break
         return loop.answer()
 
+    def events(self, **arguments: Any) -> Json:
+        loop = wire.ScanLoop(self._request, arguments)
+        for event in self._client.events(**arguments):
+            loop.add(event)
+        return loop.answer()
+
+    def follow(self, timeout: Any = None, **arguments: Any) -> None:
+        loop = wire.ScanLoop(self._request, arguments)
+        follower = watches[self._id] = self._client.follow(**arguments)
+        if self._id not in cancelled:
+            for event in follower:
+                if loop.add(event):
+                    self._gate.wait()
+
     def watch(self, timeout: Any = None, **arguments: Any) -> None:
         watch = watches[self._id] = self._client.watch(**arguments)
-        if not self._gate.is_set():
+        if self._id not in cancelled:
             for update in watch.updates():
                 wire.send(self._request, note=wire.update(update))
 
@@ -171,6 +186,14 @@ class Request:
 
     def mirror_updates(self) -> Json:
         return wire.take_all(updates[self._name])
+
+    def mirror_sync(self, **arguments: Any) -> None:
+        mirrors[self._name].sync(**arguments)
+
+    def holder(self, key: bytes, mirrored: bool = False, timeout: Any = None) -> Json:
+        if mirrored:
+            return wire.holder(mirrors[self._name].lock_holder(key))
+        return wire.holder(self._client.lock_holder(key, timeout=timeout))
 
     def mirrored(self) -> Json:
         return wire.entries(list(mirrors[self._name].entries()))
@@ -190,9 +213,10 @@ class Request:
         return {"held": locks[target].held}
 
     def cancel(self, target: int) -> None:
-        self.proceed(target)
+        cancelled.add(target)
         if target in watches:
             watches.pop(target).close()
+        self.proceed(target)
 
     def proceed(self, target: int) -> None:
         gates[target].set()

@@ -46,9 +46,11 @@ _ITEMS = {
     "delete": kvd.Delete,
     "increment": kvd.Increment,
     "touch": kvd.Touch,
+    "append": kvd.Append,
     "check": kvd.Check,
     "empty": kvd.CheckEmpty,
 }
+_OF_A_LOG = ("append", "events", "follow", "trim")
 
 
 def arguments(request: Json) -> Json:
@@ -57,7 +59,7 @@ def arguments(request: Json) -> Json:
     for name, given in request.items():
         if name in _BYTES:
             converted[name] = base64.b64decode(given)
-        elif name in ("if_version", "by", "amount", "total"):
+        elif name in ("if_version", "by", "amount", "total", "after", "through"):
             converted[name] = int(given)
         elif name.endswith("_ms"):
             converted[name.removesuffix("_ms")] = given / 1000
@@ -71,6 +73,8 @@ def arguments(request: Json) -> Json:
             converted[name] = [(step["action"], arguments(step)) for step in given]
         elif name not in ("id", "op", "client", "action"):
             converted[name] = given
+    if request.get("op", request.get("action")) in _OF_A_LOG:
+        converted["log"] = converted.pop("key")
     return converted
 
 
@@ -83,8 +87,9 @@ def send(request: Json, **message: Json) -> None:
 
 def error(raised: BaseException) -> Json:
     kind = next((name for each, name in _KINDS.items() if isinstance(raised, each)), "fault")
-    details = {name: getattr(raised, name, None) for name in ("reason", "request_id")}
-    return {"kind": kind, "message": str(raised)} | {k: v for k, v in details.items() if v}
+    names = "reason", "request_id", "next_position"
+    details = {name: str(given) for name in names if (given := getattr(raised, name, None))}
+    return {"kind": kind, "message": str(raised)} | details
 
 
 def text(data: bytes) -> str:
@@ -102,24 +107,37 @@ def entries(found: list[kvd.Entry | None]) -> Json:
     return {"entries": [entry(each) for each in found]}
 
 
+def log_event(event: kvd.LogEvent) -> Json:
+    return {"position": str(event.position), "value": text(event.value)}
+
+
+def holder(name: bytes | None) -> Json:
+    return {} if name is None else {"holder": name.decode(errors="replace")}
+
+
 class ScanLoop:
-    """What the loop of a `scan` does with its entries. It takes its fields from the arguments."""
+    """What the loop of `scan`, `events` or `follow` does with its entries or events.
+
+    It takes its fields from the arguments.
+    """
 
     def __init__(self, request: Json, arguments: Json) -> None:
         self._request = request
         self._gate_after = arguments.pop("gate_after", None)
         self._take = arguments.pop("take", None)
         self._is_summary = arguments.pop("summary", False)
-        self._entries: list[kvd.Entry | None] = []
+        self._found: list[Any] = []
         self._count = self._bytes = 0
 
-    def add(self, found: kvd.Entry) -> bool:
+    def add(self, found: kvd.Entry | kvd.LogEvent) -> bool:
         """Returns whether the loop has to wait at its gate."""
         self._count += 1
-        if self._is_summary:
+        if isinstance(found, kvd.LogEvent) and self._request["op"] == "follow":
+            send(self._request, note=log_event(found))
+        elif self._is_summary:
             self._bytes += len(found.value)
         else:
-            self._entries.append(found)
+            self._found.append(found)
         if is_at_gate := self._count == self._gate_after:
             send(self._request, note={"delivered": self._count})
         return bool(is_at_gate)
@@ -128,8 +146,11 @@ class ScanLoop:
         return bool(self._count == self._take)
 
     def answer(self) -> Json:
-        summary = {"count": self._count, "bytes": self._bytes}
-        return summary if self._is_summary else entries(self._entries)
+        if self._is_summary:
+            return {"count": self._count, "bytes": self._bytes}
+        if self._request["op"] == "events":
+            return {"events": [log_event(each) for each in self._found]}
+        return entries(self._found)
 
 
 def page(found: kvd.Page) -> Json:
@@ -155,7 +176,9 @@ def finish_transfer(
 
 def outcome(answer: kvd.Outcome) -> Json:
     if answer:
-        return {"written": True, "version": str(answer.version), "sum": str(answer.value)}
+        written = {"written": True, "version": str(answer.version), "sum": str(answer.value)}
+        positions = [{"key": text(log), "position": str(n)} for log, n in answer.positions.items()]
+        return written | ({"positions": positions} if positions else {})
     refusal: Json = {"written": False, "range_failed": answer.range_failed}
     if answer.actual_version is not None:
         refusal["actual_version"] = str(answer.actual_version)
@@ -215,6 +238,8 @@ CALLS: dict[str, tuple[str, Callable[[Any], Json]]] = {
     "read": ("read", entries),
     "delete_many": ("delete_many", lambda count: {"deleted": count}),
     "delete_prefix": ("delete_prefix", lambda count: {"deleted": count}),
+    "append": ("append", lambda position: {"position": str(position)}),
+    "trim": ("trim", lambda count: {"deleted": count}),
     "scan_page": ("scan_page", page),
     "count": ("count", lambda count: {"count": count}),
     "wait_ready": ("wait_ready", lambda _: {}),

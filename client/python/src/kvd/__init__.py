@@ -2,8 +2,8 @@
 
 from . import aio
 from ._core.arguments import Range
-from ._core.writes import Check, CheckEmpty, Delete, Increment, Item, Put, Touch
-from .client import Client, Lock, Mirror, Session, Snapshot, Transaction, Watch
+from ._core.writes import Append, Check, CheckEmpty, Delete, Increment, Item, Put, Touch
+from .client import Client, Follower, Lock, Mirror, Session, Snapshot, Transaction, Watch
 from .errors import (
     Error,
     LockHeldError,
@@ -13,11 +13,12 @@ from .errors import (
     TimedOutError,
     UnreachableError,
 )
-from .results import Attempt, Entry, Event, Outcome, Page, Settlement, Update
+from .results import Attempt, Entry, Event, LogEvent, Outcome, Page, Settlement, Update
 
 __version__ = "0.14.0"
 
 __all__ = [
+    "Append",
     "Attempt",
     "Check",
     "CheckEmpty",
@@ -26,11 +27,13 @@ __all__ = [
     "Entry",
     "Error",
     "Event",
+    "Follower",
     "Increment",
     "Item",
     "Lock",
     "LockHeldError",
     "LockLostError",
+    "LogEvent",
     "Mirror",
     "Outcome",
     "OutcomeUnknownError",

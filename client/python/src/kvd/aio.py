@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Iterable
+from types import EllipsisType
 from typing import Any, Self
 
 from . import _fork
@@ -10,20 +11,23 @@ from ._core.arguments import Data, Range, Seconds
 from ._core.atomic_scan import open_scan
 from ._core.callbacks import refuse_generators
 from ._core.caller import Caller, OnAttempt
+from ._core.event_log import EventScan
+from ._core.follower import BaseFollower
 from ._core.lease import OnLost
 from ._core.lock import BaseLock
 from ._core.mirror import BaseMirror, OnChange, OnError, OnUpdate
 from ._core.operations import Operations
-from ._core.scan import Scan
+from ._core.scan import Paged
 from ._core.session import BaseSession, OnKey
 from ._core.settings import File, Settings
 from ._core.snapshot import BaseSnapshot
 from ._core.transaction import BaseTransaction, transact
 from ._core.watch import BaseWatch, watch_request
+from ._core.watch import Session as WatchSession
 from ._tasks import Tasks
-from .results import Entry, Event, Page, Update
+from .results import Entry, Event, LogEvent, Page, Update
 
-__all__ = ["Client", "Lock", "Mirror", "Session", "Snapshot", "Transaction", "Watch"]
+__all__ = ["Client", "Follower", "Lock", "Mirror", "Session", "Snapshot", "Transaction", "Watch"]
 
 
 class Transaction(BaseTransaction):
@@ -98,8 +102,15 @@ class Snapshot(BaseSnapshot):
 class Session(BaseSession):
     """See `kvd.Session`. Tasks renew its keys, so the loop must not be blocked for long."""
 
-    async def put(self, key: Data, value: Data, *, timeout: Seconds | None = None) -> None:
-        await self._put(key, value, timeout)
+    async def put(
+        self,
+        key: Data,
+        value: Data,
+        *,
+        if_exists: bool | EllipsisType = ...,
+        timeout: Seconds | None = None,
+    ) -> bool:
+        return await self._put(key, value, if_exists, timeout)
 
     async def delete(self, key: Data, *, timeout: Seconds | None = None) -> None:
         await self._delete(key, timeout)
@@ -128,7 +139,9 @@ class _Iteration[T](AsyncIterator[T]):
 
     async def __anext__(self) -> T:
         if self._is_running:
-            raise RuntimeError("another task is reading this watch; open one for each task")
+            raise RuntimeError(
+                "another task is reading this watch or follower; open one for each task"
+            )
         self._is_running = True
         try:
             if not self._is_closed and (item := await self._next()):
@@ -147,7 +160,23 @@ class _Iteration[T](AsyncIterator[T]):
         return await self._fetch()
 
 
-class Watch(BaseWatch):
+class _Attended:
+    """Ends the call of a watch when no loop iterates over it any more."""
+
+    _session: WatchSession
+
+    async def _attend(self) -> AsyncGenerator[bool]:
+        """asyncio closes this generator when its iteration is dropped, or the event loop ends."""
+        self._loop = loop = object()
+        try:
+            while True:
+                yield True
+        finally:
+            if self._loop is loop:  # asyncio ends a loop late, when the next one may have begun.
+                self._session.hang_up()
+
+
+class Watch(BaseWatch, _Attended):
     """See `kvd.Watch`."""
 
     def __aiter__(self) -> AsyncIterator[Event]:
@@ -163,19 +192,25 @@ class Watch(BaseWatch):
     async def __aexit__(self, *exception: object) -> None:
         self.close()
 
-    async def _attend(self) -> AsyncGenerator[bool]:
-        """asyncio closes this generator when its iteration is dropped, or the event loop ends."""
-        self._loop = loop = object()
-        try:
-            while True:
-                yield True
-        finally:
-            if self._loop is loop:  # asyncio ends a loop late, when the next one may have begun.
-                self._session.hang_up()
+
+class Follower(BaseFollower, _Attended):
+    """See `kvd.Follower`. A wait for the next event can be cancelled without losing one."""
+
+    def __aiter__(self) -> AsyncIterator[LogEvent]:
+        return _Iteration(self._next_event, self._attend)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
 
 
 class Mirror(BaseMirror):
     """See `kvd.Mirror`. `await` or `async with` opens it."""
+
+    async def sync(self, timeout: Seconds | None = None) -> None:
+        await self._sync(timeout)
 
     def __await__(self) -> Generator[Any, None, Self]:
         return self.__aenter__().__await__()
@@ -257,6 +292,24 @@ class Client(Operations):
         scan = open_scan(self._caller, keys, values, stale, atomic, timeout, reverse, limit)
         return _entries(scan)
 
+    def events(
+        self,
+        log: Data,
+        after: int | None = None,
+        limit: int | None = None,
+        *,
+        timeout: Seconds | None = None,
+    ) -> AsyncIterator[LogEvent]:
+        unchecked.check(self._caller, "events", None)
+        return _entries(EventScan(self._caller, log, after, limit, timeout))
+
+    def follow(
+        self, log: Data, after: int | None = None, *, on_outage: OnError | None = None
+    ) -> Follower:
+        unchecked.check(self._caller, "follow", None)
+        refuse_generators(on_outage=on_outage)
+        return Follower(self._caller, log, after, on_outage)
+
     def snapshot(
         self, *ranges: Data | Range, token: bytes | None = None, timeout: Seconds | None = None
     ) -> Snapshot:
@@ -327,7 +380,7 @@ class Client(Operations):
         await self.close()
 
 
-async def _entries(scan: Scan) -> AsyncIterator[Entry]:
+async def _entries[T](scan: Paged[T]) -> AsyncIterator[T]:
     while not scan.is_done:
         for entry in await scan.next_page():
             yield entry

@@ -3,6 +3,7 @@
 import functools
 import math
 from collections.abc import Callable, Iterable, Iterator
+from types import EllipsisType
 from typing import Concatenate, Self
 
 from . import _fork
@@ -11,19 +12,21 @@ from ._core.arguments import Data, Range, Seconds
 from ._core.atomic_scan import open_scan
 from ._core.callbacks import refuse_async
 from ._core.caller import Caller, OnAttempt
+from ._core.event_log import EventScan
+from ._core.follower import BaseFollower
 from ._core.lease import OnLost
 from ._core.lock import BaseLock
 from ._core.mirror import BaseMirror, OnChange, OnError, OnUpdate
 from ._core.operations import Operations
 from ._core.runtime import Steps
-from ._core.scan import Scan
+from ._core.scan import Paged
 from ._core.session import BaseSession, OnKey
 from ._core.settings import File, Settings
 from ._core.snapshot import BaseSnapshot
 from ._core.transaction import BaseTransaction, transact
 from ._core.watch import BaseWatch, watch_request
 from ._threads import Threads, finish
-from .results import Entry, Event, Page, Update
+from .results import Entry, Event, LogEvent, Page, Update
 
 _refuse_async = functools.partial(refuse_async, "use kvd.aio.Client")
 
@@ -101,9 +104,20 @@ class Snapshot(BaseSnapshot):
 class Session(BaseSession):
     """Keys that are renewed in the background, and deleted at the end of `with`."""
 
-    def put(self, key: Data, value: Data, *, timeout: Seconds | None = None) -> None:
-        """Writes a key and keeps it. After `OutcomeUnknownError` the session repeats the write."""
-        finish(self._put(key, value, timeout))
+    def put(
+        self,
+        key: Data,
+        value: Data,
+        *,
+        if_exists: bool | EllipsisType = ...,
+        timeout: Seconds | None = None,
+    ) -> bool:
+        """Writes a key and keeps it. After `OutcomeUnknownError` the session repeats the write.
+
+        With `if_exists=False` it claims the key, and returns False if the key exists, even as one
+        of this session. A claim can be lost in an outage, so it does not replace a lock.
+        """
+        return finish(self._put(key, value, if_exists, timeout))
 
     def delete(self, key: Data, *, timeout: Seconds | None = None) -> None:
         """Deletes a key, if it is still the session's."""
@@ -145,8 +159,37 @@ class Watch(BaseWatch):
             self._session.hang_up()
 
 
+class Follower(BaseFollower):
+    """The events of a log, without end. A second loop goes on where the first one has stopped."""
+
+    def __iter__(self) -> Iterator[LogEvent]:
+        closed = self._session.closed
+        try:
+            while not closed.is_set:
+                for event in self._events:
+                    yield event
+                    if closed.is_set:
+                        return
+                finish(self._fetch())
+        finally:
+            self._session.hang_up()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
 class Mirror(BaseMirror):
     """A read-only map that a thread keeps up to date. Reading it never waits for a node."""
+
+    def sync(self, timeout: Seconds | None = None) -> None:
+        """Waits until the map has every write that was acknowledged before this call.
+
+        The callbacks for those writes have returned by then. It raises `TimedOutError` otherwise.
+        """
+        finish(self._sync(timeout))
 
     def __enter__(self) -> Self:
         return self
@@ -226,6 +269,9 @@ class Client:
     delete = _blocking(Operations.delete)
     increment = _blocking(Operations.increment)
     touch = _blocking(Operations.touch)
+    append = _blocking(Operations.append)
+    trim = _blocking(Operations.trim)
+    lock_holder = _blocking(Operations.lock_holder)
     batch = _blocking(Operations.batch)
     transact_items = _blocking(Operations.transact_items)
     read = _blocking(Operations.read)
@@ -284,6 +330,34 @@ class Client:
         keys = Range(prefix, start, end)
         scan = open_scan(self._caller, keys, values, stale, atomic, timeout, reverse, limit)
         return _entries(scan)
+
+    def events(
+        self,
+        log: Data,
+        after: int | None = None,
+        limit: int | None = None,
+        *,
+        timeout: Seconds | None = None,
+    ) -> Iterator[LogEvent]:
+        """Yields the events that a log has now, behind the position `after`, up to `limit` of them.
+
+        Without `after` it begins at the oldest event that exists, and with 0 at the first one ever.
+        It never skips an event. If the next one is gone, or the log ends before `after`, it raises
+        `RefusedError` with the reason HISTORY_LOST and a `next_position`. The timeout is per page.
+        """
+        unchecked.check(self._caller, "events", None)
+        return _entries(EventScan(self._caller, log, after, limit, timeout))
+
+    def follow(
+        self, log: Data, after: int | None = None, *, on_outage: OnError | None = None
+    ) -> Follower:
+        """Like `events`, but it also waits for new events, until it is closed.
+
+        The follower goes on through any outage, and reports one that lasts as `watch` does.
+        """
+        unchecked.check(self._caller, "follow", None)
+        _refuse_async(on_outage=on_outage)
+        return Follower(self._caller, log, after, on_outage)
 
     def snapshot(
         self, *ranges: Data | Range, token: bytes | None = None, timeout: Seconds | None = None
@@ -364,6 +438,9 @@ class Client:
         them. With `atomic=False` it follows each partition by itself. It then updates sooner, and
         goes on while a partition has no majority, but can show a part of a transaction.
 
+        After an outage the map keeps its state for up to 5 s, until sessions have put their expired
+        keys again. `sync` ends that wait.
+
         `on_change(key, value)` is called for each key at the start, and then for each change, with
         None if the key is gone. `on_update(changes)` is called once for each update, with a dict of
         the keys that differ, so not for renewals. `on_error` is called while the map cannot follow.
@@ -385,7 +462,7 @@ class Client:
     ) -> Lock:
         """Returns a lock to acquire, which outlives a dead holder by `ttl`.
 
-        The value of its key begins with `holder`. `on_lost(why)` is called as soon as it is lost.
+        `lock_holder` tells others the `holder`. `on_lost(why)` is called as soon as it is lost.
         """
         _refuse_async(on_lost=on_lost)
         return Lock(self._operations, key, ttl, wait, holder, on_lost)
@@ -401,6 +478,6 @@ class Client:
         self.close()
 
 
-def _entries(scan: Scan) -> Iterator[Entry]:
+def _entries[T](scan: Paged[T]) -> Iterator[T]:
     while not scan.is_done:
         yield from finish(scan.next_page())

@@ -29,6 +29,15 @@ class Error(Exception):
 class RefusedError(Error):
     """The operation was refused, and `reason` says why. Nothing was applied."""
 
+    @property
+    def next_position(self) -> int | None:
+        """After HISTORY_LOST in an event log: the position of the next event that can be read.
+
+        To accept the loss, read again with `after=next_position - 1`.
+        """
+        position = self.metadata.get("next_position", "")
+        return int(position) if position.isdecimal() else None
+
 
 class UnreachableError(Error):
     """No node could be reached. Nothing was applied."""
@@ -45,7 +54,7 @@ class OutcomeUnknownError(Error):
     def request_id(self) -> str | None:
         """Repeat the write with this id, and it counts once. None: only a read can tell.
 
-        After `transact`, give the error to `settle` instead.
+        After `transact`, give the error to `settle` instead. A `trim` needs no id.
         """
         return self.metadata.get("request_id")
 

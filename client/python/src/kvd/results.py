@@ -37,6 +37,8 @@ class Outcome:
     """The sum after an increment that was applied."""
     range_failed: bool = False
     """A `CheckEmpty` failed, and `failed_key` is the start of its range."""
+    positions: dict[Any, int] = field(default_factory=dict)
+    """If `Append` items were written: the last position of each log, by its name."""
 
     def __bool__(self) -> bool:
         return self.written
@@ -81,6 +83,15 @@ class Update:
     """The cluster's Unix time up to which changes are reported. 0: not known yet."""
     times: dict[int, float] = field(default_factory=dict)
     """If atomic: the Unix time of each partition whose time has changed. It decides on expiry."""
+
+
+@dataclass(slots=True)
+class LogEvent:
+    """An event of an event log."""
+
+    position: int
+    """The events of a log have the positions 1, 2, 3 and so on, without gaps."""
+    value: bytes
 
 
 @dataclass(slots=True)

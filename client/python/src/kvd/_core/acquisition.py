@@ -2,7 +2,6 @@
 
 import contextlib
 import math
-import os
 
 from ..errors import (
     Error,
@@ -18,6 +17,7 @@ from .arguments import (
 from .large import held_value
 from .lease import Lease
 from .lock_queues import LockQueue
+from .lock_value import new_lock_value
 from .operations import Operations
 from .retry import jitter
 from .runtime import now
@@ -36,7 +36,7 @@ class Acquisition:
     ) -> None:
         self._operations, self._caller = operations, operations._caller
         self._key, self._ttl = key, ttl
-        self._value = holder + b" " + os.urandom(8).hex().encode()
+        self._value = new_lock_value(holder)
         self._until = now() + wait
         self._timeout = operations._caller.settings.timeout if wait < 1 else None
         self._polls = False  # The cluster has no watches yet, or too many.

@@ -112,6 +112,10 @@ def to_amount(given: int) -> int:
     return to_integer(given, "the amount", -(2**63), 2**63 - 1)
 
 
+def to_position(given: int, what: str) -> int:
+    return to_integer(given, f"the position `{what}`", 0, 2**64 - 1)
+
+
 def to_seconds(given: Seconds, what: str) -> float:
     if isinstance(given, timedelta):
         return given.total_seconds()

@@ -11,12 +11,11 @@ from .arguments import Range, Seconds, to_atomic
 from .caller import Caller
 from .owned_snapshot import OwnedSnapshot, RestartBudget, is_lost
 from .runtime import now
-from .scan import MAX_PAGE_BYTES, MAX_PAGE_KEYS, Scan
+from .scan import MAX_PAGE_BYTES, MAX_PAGE_KEYS, SLOW_PAGE, Scan
 
 _READ_AHEAD_BYTES = 4 << 20
 # After a first page with more keys, reading ahead twice would cost more than a replicated snapshot.
 _MANY_KEYS = 1000
-_SLOW_PAGE = 0.5  # Seconds. After a slower page, the longest one might not arrive in time.
 
 
 def open_scan(
@@ -137,7 +136,7 @@ class AtomicScan(Scan):
             request.max_bytes = MAX_PAGE_BYTES
         began = now()
         page: pb.ScanResponse = await self._caller.read("scan", request, self._timeout)
-        self._was_page_slow = now() - began > _SLOW_PAGE
+        self._was_page_slow = now() - began > SLOW_PAGE
         return page
 
 

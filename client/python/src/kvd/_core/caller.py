@@ -41,8 +41,12 @@ _CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
     for name in ("Get", "Put", "Delete", "Increment", "Write", "Batch", "Transact", "Read", "Scan")
 }
 _CALLS["snapshot"] = "/kvd.v1.KV/Snapshot", pb.SnapshotResponse.FromString
+_CALLS["read_events"] = "/kvd.v1.KV/ReadEvents", pb.ReadEventsResponse.FromString
+_CALLS["trim_events"] = "/kvd.v1.KV/TrimEvents", pb.TrimEventsResponse.FromString
 _CALLS["get_ring"] = "/kvd.v1.Cluster/GetRing", cluster_pb2.GetRingResponse.FromString
-_NEVER_PIPELINED = frozenset({"scan", "snapshot", "get_ring"})  # A page would hold up others.
+_OF_ONE_LOG = frozenset({"read_events", "trim_events"})
+_AS_SLOW_AS_A_PAGE = _OF_ONE_LOG | {"scan", "snapshot"}
+_NEVER_PIPELINED = _AS_SLOW_AS_A_PAGE | {"get_ring"}  # A page would hold up others.
 _OF_ONE_KEY = frozenset({"get", "put", "delete", "increment", "write"})
 _NO_ID_YET = RequestId(0, 0)  # Of a write until its first attempt.
 
@@ -94,7 +98,11 @@ class Operation:
             return _RESERVATION_FACTOR
         if self.kind == "read" and (self.request.snapshot or len(self.request.keys) > _PAGE_KEYS):
             return _PAGE_FACTOR
-        return _PAGE_FACTOR if self.kind in ("scan", "snapshot") else 1
+        return _PAGE_FACTOR if self.kind in _AS_SLOW_AS_A_PAGE else 1
+
+    def writes(self) -> bool:
+        """A trim is repeated like a read and has no request id, but its outcome can be unknown."""
+        return self.write is not None or self.kind == "trim_events"
 
     def needs_majority(self) -> bool:
         if self.kind in ("get", "scan"):
@@ -115,6 +123,7 @@ class Caller:
         self.closed = runtime.signal()
         self.guard = ClusterGuard(settings, runtime)
         self.hot_keys = HotKeys()
+        self.hot_ranges = HotKeys()
         self._members = Members(settings)
         self._on_attempt = on_attempt
         self._has_warned = False
@@ -147,11 +156,22 @@ class Caller:
             )
 
     async def read(
-        self, kind: str, request: Any, timeout: Seconds | None, *, shared: bool = False
+        self,
+        kind: str,
+        request: Any,
+        timeout: Seconds | None,
+        *,
+        shared: bool = False,
+        alone: bool = False,
     ) -> Any:
-        """`shared` says that more operations follow, so that even the first takes the pipeline."""
+        """`shared` says that more operations follow, so that even the first takes the pipeline.
+
+        An operation that goes `alone` takes no pipeline.
+        """
         self.runtime.notice_fork()
-        return await self._run(Operation(kind, request, self.timeout(timeout), shared))
+        operation = Operation(kind, request, self.timeout(timeout), shared)
+        operation.alone |= alone
+        return await self._run(operation)
 
     async def write(
         self,
@@ -163,7 +183,7 @@ class Caller:
         shared: bool = False,
         alone: bool = False,
     ) -> Any:
-        """A write that goes `alone` takes no pipeline."""
+        """`shared` and `alone` are as in `read`."""
         self.runtime.notice_fork()
         operation = Operation(kind, request, self.timeout(timeout), shared)
         operation.write_bytes, operation.alone = request.ByteSize(), alone
@@ -195,10 +215,11 @@ class Caller:
         key = operation.request.key if operation.kind in _OF_ONE_KEY else b""
         if not operation.shared and self.nodes.is_busy():
             key = b""  # One stream of large messages saves Python more than the hop to the owner.
+        route = operation.request.log if operation.kind in _OF_ONE_LOG else key
         while True:
             nodes, retry = self.nodes, operation.retry
             try:
-                connection = nodes.acquire(retry.passed_over) if retry else nodes.acquire((), key)
+                connection = nodes.acquire(retry.passed_over) if retry else nodes.acquire((), route)
             except ValueError:  # The client was closed meanwhile.
                 if retry is None or not retry.is_unanswered:
                     raise
@@ -237,7 +258,7 @@ class Caller:
             is_broken = connection.failure is not None
             operation.failed().on_unreachable(connection.address, str(why), why.refusal)
         except CallError as status:
-            error = translate(status, connection.address, writes=operation.write is not None)
+            error = translate(status, connection.address, writes=operation.writes())
             pause, is_broken, feedback = self._on_status(operation, connection, status, error)
         finally:
             nodes.release(connection, is_broken=is_broken)  # Before a waiting write can use it.

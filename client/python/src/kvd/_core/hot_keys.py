@@ -1,5 +1,6 @@
 """The keys on which the transactions of a client have lately met other writers.
 
+A client has a second instance for its hot ranges, which it remembers by their first keys.
 Threads share them without a lock, because each step on the dictionary is atomic.
 """
 

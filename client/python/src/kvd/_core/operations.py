@@ -1,12 +1,13 @@
 """The operations on keys. `kvd.aio.Client` inherits them, and `kvd.Client` waits for them."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from datetime import datetime
 from typing import Any, Unpack
 
 from ..errors import Error, OutcomeUnknownError, RefusedError
 from ..results import Entry, Outcome, Page, Settlement
 from ..v1 import kv_pb2 as pb
-from . import commit, readiness, unchecked, writes
+from . import commit, event_log, readiness, unchecked, writes
 from .arguments import (
     Data,
     Range,
@@ -20,7 +21,9 @@ from .arguments import (
 )
 from .atomic_scan import open_scan
 from .caller import Caller
+from .key_dict import KeyDict
 from .key_reads import needs_level_11, read_keys
+from .lock_value import holder_of
 from .prefix_deletion import PrefixDeletion
 from .scan import entry_of
 from .writes import NO_VERSION, Conditions, Item, PutTerms, TouchTerms, names_its_terms
@@ -132,6 +135,39 @@ class Operations:
         kind, request = writes.request("touch", key, terms)
         return _outcome(await self._caller.write(kind, request, timeout, request_id))
 
+    async def append(
+        self,
+        log: Data,
+        value: Data,
+        *,
+        ttl: Seconds | None = None,
+        expires_at: datetime | float | None = None,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+    ) -> int:
+        """Appends an event to an event log, and returns its position: 1, 2, 3 and so on.
+
+        The name of the log must contain a key tag, as in "{orders}/events". The expiry is that of
+        the event.
+        """
+        terms = {"ttl": ttl, "expires_at": expires_at}
+        kind, request = writes.request("append", log, terms, values=[to_value(value)])
+        position: int = (await self._caller.write(kind, request, timeout, request_id)).position
+        return position
+
+    async def trim(self, log: Data, through: int, *, timeout: Seconds | None = None) -> int:
+        """Deletes the events of a log up to and including a position, and counts them.
+
+        The log keeps its counter. The timeout is for each request, which deletes up to 2000 events.
+        The call is safe to repeat. Its count lacks the events of a request whose answer was lost.
+        """
+        return await event_log.trim(self._caller, log, through, timeout)
+
+    async def lock_holder(self, key: Data, *, timeout: Seconds | None = None) -> bytes | None:
+        """Returns the `holder` of a lock, which may be empty, or None if the lock is free."""
+        unchecked.check(self._caller, "lock_holder", "get")
+        return holder_of(await self.get(key, timeout=timeout))
+
     async def batch(
         self,
         items: Iterable[Item],
@@ -142,7 +178,9 @@ class Operations:
         """Writes all items or none. Their keys must be in one partition, so give them one tag."""
         request = pb.BatchRequest(items=writes.item_messages("batch", items))
         response = await self._caller.write("batch", request, timeout, request_id)
-        return _outcome(response, failed_key=response.failed_key or None)
+        outcome = _outcome(response, failed_key=response.failed_key or None)
+        outcome.positions = _positions(request, response)
+        return outcome
 
     async def transact_items(
         self,
@@ -157,7 +195,9 @@ class Operations:
         if response.range_failed:
             return Outcome(False, NO_VERSION, failed_key=response.failed_key, range_failed=True)
         failed_key = response.failed_key or None
-        return Outcome(response.written, NO_VERSION, _actual_version(response), failed_key)
+        outcome = Outcome(response.written, NO_VERSION, _actual_version(response), failed_key)
+        outcome.positions = _positions(request, response)
+        return outcome
 
     async def settle(
         self, error: OutcomeUnknownError, *, timeout: Seconds | None = None
@@ -336,6 +376,12 @@ def _get(key: bytes, stale: bool, accepts_parts: bool = False) -> pb.GetRequest:
 
 def _actual_version(response: Any) -> int | None:
     return response.actual_version if response.HasField("actual_version") else None
+
+
+def _positions(request: Any, response: Any) -> dict[Any, int]:
+    """The appends are the first items of the request, and each has a position if it is written."""
+    pairs = zip(response.positions, request.items, strict=False)
+    return KeyDict((item.key, position) for position, item in pairs)
 
 
 def _outcome(response: Any, failed_key: bytes | None = None, value: int = 0) -> Outcome:

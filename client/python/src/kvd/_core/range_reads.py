@@ -5,7 +5,7 @@ from collections.abc import Callable
 from ..errors import RefusedError
 from ..results import Entry
 from .arguments import NO_LIMIT, Range, quoted, to_range
-from .reader import Reader
+from .reader import Reader, ScannedRange
 from .scan import MAX_STAMPED_KEYS, Scan
 from .workspace import Workspace
 from .writes import MAX_ITEMS, MAX_RANGES
@@ -26,6 +26,9 @@ async def read_range(
     def contains(key: bytes) -> bool:
         return key.startswith(prefix) and start <= key and (not end or key < end)
 
+    scanned = ScannedRange(prefix, start, end)
+    workspace().ranges[scanned] = None
+    await reader.prepare_scan(scanned)
     most = MAX_ITEMS if to_delete else MAX_STAMPED_KEYS
     count = min(limit + workspace().deletions_in(contains), most + 1)
     options = not to_delete, False, reader.time_left(), reverse, count

@@ -126,9 +126,11 @@ class Retry:
     def _unknown(self, last: Error, is_forgotten: bool) -> Error:
         why = last if self.is_over else f"no answer after {format_seconds(self._timeout)} ({last})"
         before = "but it was sent before: " if isinstance(last, RefusedError) else ""
-        advice = "read the key" if is_forgotten else advice_to_repeat(self.write)
+        has_id = self.write is not None and not is_forgotten
+        without_id = "read the key" if is_forgotten else "it is safe to repeat the call"
+        advice = advice_to_repeat(self.write) if has_id else without_id
         return OutcomeUnknownError(
             f"{why}; {before}the write may or may not be applied; {advice}",
             reason="OUTCOME_UNKNOWN",
-            metadata=last.metadata | ({} if is_forgotten else {"request_id": str(self.write)}),
+            metadata=last.metadata | ({"request_id": str(self.write)} if has_id else {}),
         )

@@ -1,6 +1,7 @@
 """Reads a range of keys, page by page. Only the pages of a snapshot show one state."""
 
-from typing import Any, Self
+from collections.abc import Iterable
+from typing import Any, Protocol, Self
 
 from ..results import Entry, Page
 from ..v1 import kv_pb2 as pb
@@ -11,6 +12,7 @@ from .large import LargeEntry, large_value
 _PAGE_ENTRIES = 1000
 MAX_PAGE_KEYS = MAX_STAMPED_KEYS = 10_000
 MAX_PAGE_BYTES = 3 << 20
+SLOW_PAGE = 0.5  # Seconds. After a slower page, the longest one might not arrive in time.
 
 
 def entry_of(key: bytes, found: Any, has_values: bool = True) -> Entry:
@@ -19,6 +21,14 @@ def entry_of(key: bytes, found: Any, has_values: bool = True) -> Entry:
     if found.has_parts and has_values:
         return LargeEntry(key, large_value(key, found.version), found.version, expires_in, True)
     return Entry(key, found.value, found.version, expires_in, found.has_parts)
+
+
+class Paged[T](Protocol):
+    """What an iterator needs of a scan of keys or of events."""
+
+    is_done: bool
+
+    async def next_page(self) -> Iterable[T]: ...
 
 
 class Scan:

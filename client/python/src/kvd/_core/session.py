@@ -3,11 +3,12 @@
 import asyncio
 import contextlib
 import os
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from types import EllipsisType
 
 from ..errors import Error, OutcomeUnknownError
 from ..v1 import cluster_pb2
-from .arguments import MAX_VALUE_BYTES, Data, Seconds, to_key, to_ttl_ms, to_value
+from .arguments import MAX_VALUE_BYTES, Data, Seconds, to_key, to_ttl_ms, to_value, wrong_type
 from .callbacks import log, tell
 from .operations import Operations
 from .routes import Routes
@@ -40,23 +41,32 @@ class BaseSession:
         self._ends: list[Signal] = []
         self._errors: list[Error] = []
 
-    async def _put(self, key: Data, value: Data, timeout: Seconds | None) -> None:
-        key, value = to_key(key), to_value(value)
+    async def _put(
+        self, key: Data, value: Data, if_exists: bool | EllipsisType, timeout: Seconds | None
+    ) -> bool:
+        key, value, is_claim = to_key(key), to_value(value), _is_claim(if_exists)
         sizes = self._sizes | {key: len(key) + len(value)}
         if len(sizes) > MAX_ITEMS or sum(sizes.values()) > MAX_VALUE_BYTES:
             raise ValueError(f"a session has at most {MAX_ITEMS} keys and 4 MiB; open another")
         is_new, self._sizes[key] = key not in self._sizes, max(self._sizes.get(key, 0), sizes[key])
         try:
-            await self._change(key, value, timeout)
+            async with self._turn(key, timeout) as (writer, deadline):
+                is_written = await writer.put(key, value, deadline, is_claim=is_claim)
+                if own := writer.keys.own.get(key):  # Until now, it may have had either value.
+                    self._sizes[key] = len(key) + len(own.value)
+                else:
+                    self._sizes.pop(key, None)
+                return is_written
         except Error as error:
             if is_new and not isinstance(error, OutcomeUnknownError):
                 self._sizes.pop(key, None)
             raise
-        self._sizes[key] = sizes[key]  # Until now, it may have had the old value.
 
     async def _delete(self, key: Data, timeout: Seconds | None) -> None:
-        await self._change(to_key(key), None, timeout)
-        self._sizes.pop(to_key(key), None)
+        key = to_key(key)
+        async with self._turn(key, timeout) as (writer, deadline):
+            await writer.delete([key], deadline)
+            self._sizes.pop(key, None)
 
     async def _close(self) -> None:
         self._closed.set()
@@ -83,7 +93,11 @@ class BaseSession:
         if self._closed.is_set or self._process != os.getpid():
             raise ValueError("the session is closed, or is of the parent process; open a new one")
 
-    async def _change(self, key: bytes, value: bytes | None, timeout: Seconds | None) -> None:
+    @contextlib.asynccontextmanager
+    async def _turn(
+        self, key: bytes, timeout: Seconds | None
+    ) -> AsyncIterator[tuple[SessionWriter, float]]:
+        """Waits for the turn in the key's partition. It gives the writer and the deadline."""
         self._check_open()
         deadline = now() + self._caller.timeout(timeout)
         if self._routes is None:
@@ -96,7 +110,7 @@ class BaseSession:
             self._caller.runtime.spawn(self._keep(writer, end))
         async with writer.turn(deadline):
             self._check_open()
-            await writer.write({key: value}, deadline)
+            yield writer, deadline
 
     async def _keep(self, writer: SessionWriter, end: Signal) -> None:
         try:
@@ -105,7 +119,7 @@ class BaseSession:
                 await self._renew_until_closed(writer)
                 if self._process == os.getpid():  # A greenlet outlives a fork.
                     async with writer.turn(deadline := now() + self._patience()):
-                        await writer.write(dict.fromkeys(writer.keys.own), deadline)
+                        await writer.delete(list(writer.keys.own), deadline)
         except Error as error:
             self._errors.append(error)
         except asyncio.CancelledError:
@@ -121,14 +135,14 @@ class BaseSession:
             if self._caller.closed.is_set or self._process != os.getpid():
                 return
             try:
-                if writer.unsettled or now() >= keys.renewed_at + period:
-                    async with writer.turn(deadline := now() + self._patience()):
-                        if now() >= keys.renewed_at + period:
-                            await writer.write({}, deadline)
-                nap, has_warned = keys.renewed_at + period - now() if keys.own else period, False
+                if writer.unsettled or now() >= keys.oldest_write() + period:
+                    async with writer.turn(deadline := now() + self._patience(), is_urgent=True):
+                        if now() >= keys.oldest_write() + period:
+                            await writer.renew(deadline)
+                nap, has_warned = keys.oldest_write() + period - now(), False
             except Error as error:
                 nap = 0.05
-                if not has_warned and now() >= keys.renewed_at + 2 * period:
+                if not has_warned and now() >= keys.oldest_write() + 2 * period:
                     log.warning("a session cannot renew its keys, and goes on trying: %s", error)
                     has_warned = True
             if news := [keys.news.pop(0) for _ in range(len(keys.news))]:
@@ -140,6 +154,17 @@ class BaseSession:
         for what, key in news:
             if (callback := self._callbacks[what]) and not self._closed.is_set:
                 await tell(callback, key)
+
+
+def _is_claim(if_exists: object) -> bool:
+    if if_exists is True:
+        raise ValueError(
+            "a session's put cannot require that the key exists; give if_exists=False to claim "
+            "the key, or leave it out"
+        )
+    if if_exists is not False and if_exists is not ...:
+        raise wrong_type("the condition if_exists", if_exists, "False, or leave it out")
+    return if_exists is False
 
 
 def _log_dropped(key: bytes) -> None:

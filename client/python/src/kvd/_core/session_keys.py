@@ -1,6 +1,7 @@
 """The keys that a session has in one partition. Decides what to write, and does no I/O."""
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
@@ -9,7 +10,7 @@ from .large import held_value
 from .lease import VALID_PART
 from .writes import Delete, Item, Put, Touch
 
-Changes = dict[bytes, bytes | None]  # None deletes the key.
+Changes = dict[bytes, bytes | None]  # The values after a batch. None means that it deletes the key.
 News = list[tuple[Literal["dropped", "restored"], bytes]]
 
 
@@ -17,63 +18,92 @@ News = list[tuple[Literal["dropped", "restored"], bytes]]
 class _Own:
     value: bytes
     version: int
+    written_at: float
+    """When the last batch that put or renewed the key was first sent."""
     has_expired: bool = False
 
 
 class SessionKeys:
     def __init__(self, ttl: float) -> None:
         self.own: dict[bytes, _Own] = {}
-        self.renewed_at = -math.inf
-        """When the last batch that was written was first sent."""
         self.news: News = []
         self._ttl = ttl
 
-    def items(self, changes: Changes) -> list[Item]:
-        """A batch that makes the changes and renews all other keys, so they expire together."""
-        items: list[Item] = [
-            Put(key, value, ttl=self._ttl) for key, value in changes.items() if value is not None
+    def oldest_write(self) -> float:
+        """Returns when the key that expires first was written, or infinity if there is no key."""
+        return min((own.written_at for own in self.own.copy().values()), default=math.inf)
+
+    def put(self, key: bytes, value: bytes, *, is_claim: bool) -> Item:
+        if is_claim:
+            return Put(key, value, ttl=self._ttl, if_exists=False)
+        return Put(key, value, ttl=self._ttl)
+
+    def renewals(self) -> list[Item]:
+        """Returns a batch that renews all keys, and puts those again that have expired."""
+        return [
+            self.put(key, own.value, is_claim=True)
+            if own.has_expired
+            else Touch(key, ttl=self._ttl, if_version=own.version)
+            for key, own in self.own.items()
         ]
-        for key, own in self.own.items():
-            if key not in changes and own.has_expired:
-                items.append(Put(key, own.value, ttl=self._ttl, if_exists=False))
-            elif key not in changes:
-                items.append(Touch(key, ttl=self._ttl, if_version=own.version))
-            elif changes[key] is None and not own.has_expired:
+
+    def deletions(self, keys: Iterable[bytes]) -> list[Item]:
+        """Returns a batch that deletes the own ones of `keys`. Expired keys are only forgotten."""
+        items: list[Item] = []
+        for key in keys:
+            if (own := self.own.get(key)) and own.has_expired:
+                del self.own[key]
+            elif own:
                 items.append(Delete(key, if_version=own.version))
         return items
 
-    def values_after(self, changes: Changes) -> dict[bytes, bytes]:
-        values = {key: own.value for key, own in self.own.items()} | changes
-        return {key: value for key, value in values.items() if value is not None}
+    def changes_of(self, items: list[Item]) -> Changes:
+        """`items` are `renewals` or `deletions`."""
+        return {
+            item.key: None if isinstance(item, Delete) else self.own[item.key].value
+            for item in items
+        }
 
     def on_written(self, changes: Changes, version: int, sent_at: float) -> None:
-        for key, value in self.values_after(changes).items():
-            self._keep(key, value, version)
-        self._forget_deleted(changes)
-        self.renewed_at = sent_at
+        for key, value in changes.items():
+            if value is None:
+                self.own.pop(key, None)
+            else:
+                self._keep(key, value, version, sent_at)
 
     def on_failed(self, key: bytes, actual_version: int, at: float) -> None:
-        if actual_version == self.own[key].version:
-            self.own[key].has_expired = False
-        elif actual_version == 0 and at >= self.renewed_at + VALID_PART * self._ttl:
+        """If the key has expired, all that are as old count as expired until they are judged."""
+        self.judge(key, actual_version, at)
+        if key in self.own and self.own[key].has_expired:
             for own in self.own.values():
-                own.has_expired = True
+                own.has_expired |= self._may_have_expired(own, at)
+
+    def judge(self, key: bytes, actual_version: int, at: float) -> None:
+        """Keeps or drops an own key by the version that the cluster has, which is 0 if absent."""
+        own = self.own[key]
+        if actual_version == own.version:
+            own.has_expired = False
+        elif actual_version == 0 and self._may_have_expired(own, at):
+            own.has_expired = True
         else:
             del self.own[key]
             self.news.append(("dropped", key))
 
-    def adopt(self, changes: Changes, entries: list[Entry | None]) -> None:
+    def adopt(self, changes: Changes, entries: list[Entry | None], sent_at: float) -> None:
         """Takes the keys that expire, and have the values of a batch of unknown outcome."""
-        values = self.values_after(changes)
         for entry in entries:
-            if entry and entry.expires_in is not None and held_value(entry) == values[entry.key]:
-                self._keep(entry.key, entry.value, entry.version)
-        self._forget_deleted(changes)
+            if entry and entry.expires_in is not None and held_value(entry) == changes[entry.key]:
+                own = self.own.get(entry.key)
+                if own is None or own.version != entry.version:
+                    self._keep(entry.key, entry.value, entry.version, sent_at)
+        for key, value in changes.items():
+            if value is None:
+                self.own.pop(key, None)
 
-    def _keep(self, key: bytes, value: bytes, version: int) -> None:
+    def _may_have_expired(self, own: _Own, at: float) -> bool:
+        return at >= own.written_at + VALID_PART * self._ttl
+
+    def _keep(self, key: bytes, value: bytes, version: int, written_at: float) -> None:
         if key in self.own and self.own[key].has_expired:
             self.news.append(("restored", key))
-        self.own[key] = _Own(value, version)
-
-    def _forget_deleted(self, changes: Changes) -> None:
-        self.own = {key: own for key, own in self.own.items() if changes.get(key, b"") is not None}
+        self.own[key] = _Own(value, version, written_at)

@@ -1,7 +1,9 @@
 """The keys of a mirror. Does no I/O."""
 
+import itertools
 import math
 from collections import defaultdict
+from collections.abc import Iterable, Iterator
 
 from ..results import Entry, Event, Update
 from .large import LargeEntry, held_value
@@ -10,7 +12,10 @@ Changes = list[tuple[bytes, bytes | None]]
 
 
 class Table:
-    """The keys as the updates of a watch leave them."""
+    """The keys as the updates of a watch leave them.
+
+    Between `freeze` and `thaw` it takes updates, but `get`, `count` and `entries` do not show them.
+    """
 
     def __init__(self, atomic: bool = False) -> None:
         self.as_of = 0.0
@@ -22,6 +27,8 @@ class Table:
         self._expiring: dict[bytes, Event] = {}
         self._keys_of: defaultdict[int, set[bytes]] = defaultdict(set)
         self._unconfirmed: set[bytes] = set()
+        self._frozen_as_of: float | None = None
+        self._frozen: dict[bytes, Event | None] = {}  # What is shown of keys that changed since.
 
     def differences(self, changes: Changes) -> dict[bytes, bytes | None]:
         """The keys whose value or existence is not what the last call has left."""
@@ -57,19 +64,49 @@ class Table:
         """Expects the whole state again. Keys that have not come at `caught_up` are dropped."""
         self._unconfirmed = set(self._puts)
 
+    def freeze(self) -> None:
+        if self._frozen_as_of is None:
+            self._frozen_as_of = self.as_of
+
+    def thaw(self) -> Changes:
+        """Shows the newest state, and returns one change for each key that differs."""
+        frozen, self._frozen, self._frozen_as_of = self._frozen, {}, None
+        changes: Changes = []
+        for key in sorted(frozen):
+            newest = self._puts.get(key)
+            if _content_of(newest) != _content_of(frozen[key]):
+                changes.append((key, held_value(newest) if newest else None))
+        return changes
+
+    def vanished(self) -> Iterator[Event]:
+        """Yields the puts of the shown keys that the newest state lacks or hides."""
+        puts: Iterable[Event | None] = self._frozen.values()
+        if not self._atomic and self.as_of != self._shown_as_of():
+            unchanged = (put for key, put in self._expiring.items() if key not in self._frozen)
+            puts = itertools.chain(puts, unchanged)
+        for put in filter(None, puts):
+            if self._is_shown(put) and not self._is_visible(self._puts.get(put.key), self.as_of):
+                yield put
+
     def get(self, key: bytes) -> Entry | None:
-        put = self._puts.get(key)
-        if put is None or self._has_expired(put):
+        put = self._frozen[key] if key in self._frozen else self._puts.get(key)
+        if put is None or not self._is_shown(put):
             return None
-        expires_in = put.expires_at and max(put.expires_at - self.as_of, 0.001)
+        expires_in = put.expires_at and max(put.expires_at - self._shown_as_of(), 0.001)
         kind = LargeEntry if put.has_parts else Entry
         return kind(key, held_value(put), put.version, expires_in, put.has_parts)
 
     def count(self) -> int:
-        return len(self._puts) - sum(map(self._has_expired, self._expiring.values()))
+        count = len(self._puts)
+        if not self._atomic:
+            count -= sum(not self._is_shown(put) for put in self._expiring.values())
+        for key, put in self._frozen.items():
+            count += self._is_shown(put) - self._is_shown(self._puts.get(key))
+        return count
 
     def entries(self) -> list[Entry]:
-        return [entry for key in sorted(self._puts) if (entry := self.get(key))]
+        removed = (key for key in self._frozen if key not in self._puts)
+        return [entry for key in sorted([*self._puts, *removed]) if (entry := self.get(key))]
 
     def _find_expired(self) -> set[bytes]:
         """The keys whose time is up in their partition."""
@@ -78,8 +115,15 @@ class Table:
         self._soonest = min((ends[key] for key in ends.keys() - expired), default=math.inf)
         return expired
 
-    def _has_expired(self, put: Event) -> bool:
-        return not self._atomic and (put.expires_at or math.inf) <= self.as_of
+    def _shown_as_of(self) -> float:
+        return self.as_of if self._frozen_as_of is None else self._frozen_as_of
+
+    def _is_shown(self, put: Event | None) -> bool:
+        return put is not None and (self._atomic or self._is_visible(put, self._shown_as_of()))
+
+    def _is_visible(self, put: Event | None, as_of: float) -> bool:
+        """An atomic table has removed its expired keys, and any other only hides them."""
+        return put is not None and (self._atomic or (put.expires_at or math.inf) > as_of)
 
     def _put(self, event: Event, changes: Changes) -> None:
         old = self._remove(event.key)
@@ -88,13 +132,18 @@ class Table:
             self._expiring[event.key] = event
             self._soonest = min(self._soonest, event.expires_at)
         self._keys_of[event.partition].add(event.key)
-        value = held_value(event)
-        if not old or (old.version, held_value(old)) != (event.version, value):
-            changes.append((event.key, value))
+        if not old or _content_of(old) != _content_of(event):
+            changes.append((event.key, held_value(event)))
 
     def _remove(self, key: bytes) -> Event | None:
+        if self._frozen_as_of is not None:
+            self._frozen.setdefault(key, self._puts.get(key))
         self._unconfirmed.discard(key)
         self._expiring.pop(key, None)
         if old := self._puts.pop(key, None):
             self._keys_of[old.partition].discard(key)
         return old
+
+
+def _content_of(put: Event | None) -> tuple[int, bytes] | None:
+    return (put.version, held_value(put)) if put else None

@@ -29,12 +29,12 @@ from .commit import Commit
 from .lease import NO_HOLDER
 from .lock import BaseLock
 from .range_reads import read_range
-from .reader import LEAST_TIME, Reader
+from .reader import LEAST_TIME, Found, Reader, ScannedRange
 from .retry import jitter
 from .runtime import now
 from .status import is_outage
 from .workspace import Workspace
-from .writes import MAX_ITEMS, Check, PutTerms, item_messages
+from .writes import MAX_ITEMS, AppendTerms, PutTerms, item_messages
 
 
 @dataclass(slots=True)
@@ -74,6 +74,22 @@ class BaseTransaction:
         """Adds to a number when the transaction commits. It reads nothing, so cannot conflict."""
         with self._fatal_errors():
             self._running().increment(to_key(key), to_amount(by))
+
+    def append(
+        self,
+        log: Data,
+        value: Data,
+        *,
+        ttl: Seconds | None = None,
+        expires_at: datetime | float | None = None,
+    ) -> None:
+        """Appends an event when the transaction commits. It reads nothing, so cannot conflict.
+
+        The reads of the run do not see the event. All logs of a transaction must have the same
+        tag, and the events of one log the same expiry.
+        """
+        terms: AppendTerms = {"ttl": ttl, "expires_at": expires_at}
+        self._running().append(to_key(log), to_value(value), terms)
 
     def require(self, lock: BaseLock) -> None:
         """Makes `transact` raise `LockLostError` and write nothing, unless the lock is held."""
@@ -127,14 +143,19 @@ class BaseTransaction:
             self._error = error
             raise
 
-    async def _prefetch(self, keys: list[bytes]) -> None:
-        if len(keys) > MAX_ITEMS:
-            return
+    async def _prefetch(self, keys: list[bytes], ranges: list[ScannedRange]) -> None:
+        keys = keys if len(keys) <= MAX_ITEMS else []
+        found: Found = {}
         try:
-            self._workspace.learn(await self._reader.read(keys))
+            if ranges:
+                found = await self._reader.reserve_with_ranges(keys, ranges)
+            elif keys:
+                found = await self._reader.read(keys)
         except RefusedError as error:
             if error.reason not in ("VALUE_TOO_LARGE", "BAD_REQUEST"):
                 raise
+        if found:
+            self._workspace.learn(found)
 
     async def _run[T](self, function: Callable[[Self], Awaitable[T]]) -> T | _Conflict:
         try:
@@ -184,6 +205,7 @@ class BaseTransaction:
                 raise
             return await self._fail(error)
         if answer.written:
+            await reader.release_after_commit(self._workspace.ranges)
             return None
         key, guards = answer.failed_key, self._workspace.guards
         try:
@@ -215,24 +237,34 @@ class BaseTransaction:
         if self._workspace.moments <= 1:
             await self._release()
             return None
-        return await self._confirm_keys()
+        return await self._confirm_keys(self._workspace.keys_to_confirm_with_values())
 
     async def _confirm_ranges(self) -> _Conflict | None:
-        """Keys that do not fit into the check are confirmed after it."""
-        fetched = self._workspace.fetched
-        checks = [Check(key, if_version=found.version) for key, found in fetched.items()]
-        items = [*checks[:MAX_ITEMS], *self._workspace.range_checks()]
+        """Keys that do not fit into the check are confirmed after it, by their versions."""
+        workspace = self._workspace
+        keys = list(workspace.fetched)
+        items = [*workspace.key_checks(keys[:MAX_ITEMS]), *workspace.range_checks()]
         answer = await self._reader.check(item_messages("transaction", items))
         if not answer.written:
             return _Conflict(answer.failed_key, at_commit=True, of_range=answer.range_failed)
-        return await self._confirm_keys() if len(checks) > MAX_ITEMS else None
-
-    async def _confirm_keys(self) -> _Conflict | None:
-        latest = await self._reader.release(list(self._workspace.fetched))
-        for key, version in self._workspace.versions.items():
-            if latest[key].version != version:
-                return _Conflict(key)
+        if len(keys) > MAX_ITEMS:
+            return await self._confirm_keys([])
+        if self._reader.has_ranges_to_release():
+            await self._release()
         return None
+
+    async def _confirm_keys(self, with_values: list[bytes]) -> _Conflict | None:
+        """Reads the values of some keys again, and then the versions of all others."""
+        values: Found = {}
+        try:
+            if with_values:
+                values = await self._reader.release(with_values, with_values=True)
+        except RefusedError as error:
+            if error.reason != "VALUE_TOO_LARGE":  # Values have grown, as their versions will show.
+                raise
+        others = [key for key in self._workspace.fetched if key not in values]
+        changed = self._workspace.changed_key(values, await self._reader.release(others))
+        return None if changed is None else _Conflict(changed)
 
     async def _release(self) -> None:
         if self._reader.reservation:
@@ -287,11 +319,13 @@ async def transact[T, Run: BaseTransaction](
     timeout: Seconds | None,
 ) -> T:
     reader = Reader(caller, now() + caller.timeout(timeout))
-    to_prefetch: list[bytes] = []
+    keys: list[bytes] = []  # The next run begins with one read of these keys and ranges.
+    ranges: list[ScannedRange] = []
     for runs in itertools.count(1):
         run = kind(reader)
-        if to_prefetch:
-            await run._prefetch(to_prefetch)
+        reader.begin_run()
+        if keys or ranges:
+            await run._prefetch(keys, ranges)
         began = now()
         end = await run._run(function)
         if not isinstance(end, _Conflict):
@@ -299,21 +333,26 @@ async def transact[T, Run: BaseTransaction](
         # Reads that could not be confirmed are repeated as one read, which needs no confirmation.
         # If that does not help, the function chooses keys by what it reads, and has to reserve.
         only_rereads = not end.at_commit and runs == 1
-        reserves = not only_rereads and reader.may_reserve and not end.of_range
-        if end.of_range:  # A range cannot be reserved, and its keys must not be during the pause.
-            await run._release()
-        to_prefetch = list(run._workspace.versions) if reserves or not end.at_commit else []
+        may_reserve = reader.may_reserve_ranges if end.of_range else reader.may_reserve
+        reserves = may_reserve and not only_rereads
+        keys = list(run._workspace.versions) if reserves or not end.at_commit else []
+        ranges = list(run._workspace.ranges) if reserves and end.of_range else []
         if reserves:
-            caller.hot_keys.add(to_prefetch, now())
+            caller.hot_keys.add(keys, now())
+            caller.hot_ranges.add([each.first_key() for each in ranges], now())
         if only_rereads and now() + LEAST_TIME < reader.deadline:
             continue
         changed = f"{'the range from' if end.of_range else 'key'} {quoted(end.key)}"
         took = now() - began
         pause = 0 if reserves else jitter(0, min(took * 2 ** min(runs - 1, 3), 0.5))
-        if now() + pause + 2 * took + LEAST_TIME >= reader.deadline:
-            if end.at_commit:
-                await run._release()
-            break  # A commit that is cut short would have an unknown outcome.
+        # A commit that is cut short would have an unknown outcome.
+        gives_up = now() + pause + 2 * took + LEAST_TIME >= reader.deadline
+        if end.at_commit and (gives_up or not reserves):  # Others must not wait during a pause.
+            await run._release()
+        if gives_up:
+            break
+        if ranges and reader.has_reserved(ranges):  # The other writer has not waited for its turn.
+            reader.excludes_writers = True
         await caller.closed.wait(pause)
     raise RefusedError(
         f"the transaction ran {runs} times, and each time another write came first, last of "

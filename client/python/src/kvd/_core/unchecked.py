@@ -53,13 +53,17 @@ def allowed() -> AbstractContextManager[None]:
     return _within(())
 
 
-def check(caller: object, call: str, instead: str, stale: bool = False) -> None:
-    """Raises if a transaction function of this client makes the call."""
+def check(caller: object, call: str, instead: str | None, stale: bool = False) -> None:
+    """Raises if a transaction function of this client makes the call.
+
+    `instead` is the method of the transaction that reads the same keys, if there is one.
+    """
     for run in _runs.get():
         if not stale and run.caller is caller and _is_called_by(run):
+            advice = f"use transaction.{instead}" if instead else "read before the function"
             error = RuntimeError(
                 f"client.{call} is called in a transaction function, whose commit would not check "
-                f"it; use transaction.{instead}, or call it in `with transaction.unchecked():`"
+                f"it; {advice}, or call it in `with transaction.unchecked():`"
             )
             run.fail(error)
             raise error

@@ -1,5 +1,6 @@
 """Follows a prefix or a key from node to node, without a gap."""
 
+import itertools
 import math
 from collections import deque
 from collections.abc import Callable
@@ -24,10 +25,14 @@ from .status import translate
 from .watch_filter import WatchFilter, node_token
 
 _SILENCE = 3.0
+_LATE = 2.0  # A call that is silent for a second longer than its `progress_ms` does not work.
 _HANDSHAKE = 1.0
 _REPORT_WITHIN = 5.0
 _STEADY_AFTER = 5.0  # A call that lasts so long ends an outage, even if it is still catching up.
 _KINDS: dict[int, Any] = {1: "put", 2: "deleted", 3: "expired", 4: "restart"}
+
+next_ticket = itertools.count(1).__next__
+"""Returns rising numbers, on any thread. They tell whether a call began after some other step."""
 
 
 def watch_request(
@@ -55,6 +60,11 @@ def watch_request(
     return request
 
 
+def report_interval(caller: Caller) -> float:
+    """Returns how long an outage lasts before it is reported, and between two reports."""
+    return min(caller.settings.timeout, _REPORT_WITHIN)
+
+
 def log_error(error: Error) -> None:
     log.warning("a watch cannot follow, and goes on trying: %s", error)
 
@@ -63,13 +73,22 @@ class _Call:
     """One `Watch` call at one node."""
 
     def __init__(
-        self, nodes: Nodes, connection: Connection, stream: Stream, has_values: bool, merges: bool
+        self,
+        ticket: int,
+        nodes: Nodes,
+        connection: Connection,
+        stream: Stream,
+        has_values: bool,
+        merges: bool,
     ) -> None:
+        self.ticket = ticket
         self.nodes = nodes
         self.connection = connection
         self.stream = stream
         self.began = now()
         self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
+        self.late_since = math.inf  # When a silence began that was too long for a working call.
+        self.has_caught_up = False
         self._update = OpenUpdate()
         self._has_values = has_values
         self._merges = merges
@@ -80,6 +99,8 @@ class _Call:
             message = await self.stream.read(seconds)
         finally:
             self.silence += now() - began  # Also if the consumer's own timeout ends the wait.
+        if self.silence >= _LATE:
+            self.late_since = min(self.late_since, now() - self.silence)
         if message is None:
             return None
         self.silence = 0
@@ -98,12 +119,17 @@ class _Call:
 
 
 class Session:
-    """For one reader. Any thread may `close` it."""
+    """For one reader. Any thread may call `close` and `replace_call`."""
 
     def __init__(
         self, caller: Caller, request: pb.WatchRequest, timeout: float, *, strict: bool = False
     ) -> None:
         self.closed = caller.runtime.signal()
+        self.ticket = 0
+        """The ticket of the call that has delivered the last update."""
+        self.downtime = 0.0
+        """For how long no call had worked when the last update came. `caught_up` ends that time."""
+        self.down_since = math.inf
         self._caller = caller
         self._request = request
         self._merges = request.atomic and not strict
@@ -144,9 +170,18 @@ class Session:
             call = self._calls.pop()
         except IndexError:
             return
+        self.down_since = min(self.down_since, call.late_since, now())
         self._caller.watch_discovery.discard(call)
         call.stream.cancel()
         call.nodes.release(call.connection, is_broken=is_broken)
+
+    def replace_call(self, ticket: int) -> None:
+        """Ends a call that began before the ticket was drawn, so that the reader makes a new one.
+
+        A call that has not caught up goes on, or frequent requests would let no call catch up.
+        """
+        if any(call.has_caught_up and call.ticket < ticket for call in self._calls.copy()):
+            self.hang_up()
 
     def close(self) -> None:
         self.closed.set()
@@ -188,6 +223,7 @@ class Session:
             if not connection.is_greeted:
                 seconds = _HANDSHAKE * nodes.patience_with(connection.address)
                 await nodes.greet(connection, max(min(seconds, until - now()), _HANDSHAKE))
+            ticket = next_ticket()
             stream = connection.link.stream("/kvd.v1.KV/Watch", self._encode_request())
         except BaseException as why:
             is_lost = isinstance(why, DisconnectedError)
@@ -202,7 +238,8 @@ class Session:
                 return self._passed_over.add(connection.address)
             error = refusal or UnreachableError(f"no endpoint answered: {connection.address} {why}")
         else:
-            call = _Call(nodes, connection, stream, not self._request.omit_values, self._merges)
+            has_values = not self._request.omit_values
+            call = _Call(ticket, nodes, connection, stream, has_values, self._merges)
             self._calls.append(call)
             return self._caller.watch_discovery.add(call)
         self._on_failure(error, connection.address, silence=0)
@@ -218,15 +255,23 @@ class Session:
             error = translate(status, call.connection.address, writes=False)
         else:
             if update:
-                self._resume, self._most_silence = update.resume, _SILENCE
-                if update.caught_up or now() - call.began > _STEADY_AFTER:
-                    self._end_outage()
+                self._on_update(call, update)
             return update
-        self.hang_up(is_broken=error.reason is None)
-        self._has_called = True
-        if not self.closed.is_set:
-            self._on_failure(error, call.connection.address, call.silence)
+        if call in self._calls:  # Otherwise it was ended on purpose, and its node has not failed.
+            self.hang_up(is_broken=error.reason is None)
+            self._has_called = True
+            if not self.closed.is_set:
+                self._on_failure(error, call.connection.address, call.silence)
         return None
+
+    def _on_update(self, call: _Call, update: Update) -> None:
+        self._resume, self._most_silence, self.ticket = update.resume, _SILENCE, call.ticket
+        self.downtime = max(0, now() - min(self.down_since, call.late_since))
+        if update.caught_up:
+            self.down_since = call.late_since = math.inf
+            call.has_caught_up = True
+        if update.caught_up or now() - call.began > _STEADY_AFTER:
+            self._end_outage()
 
     def _on_failure(self, error: Error, address: str, silence: float) -> None:
         self._passed_over.add(address)
@@ -254,8 +299,7 @@ class BaseWatch:
         strict: bool,
         restarts: bool,
     ) -> None:
-        timeout = min(caller.settings.timeout, _REPORT_WITHIN)
-        self._session = Session(caller, request, timeout, strict=strict)
+        self._session = Session(caller, request, report_interval(caller), strict=strict)
         self._filter = WatchFilter(request, strict=strict, restarts=restarts)
         self._refusal: RefusedError | None = None  # The filter's error, which ends the watch.
         self._on_outage = on_outage or log_error

@@ -5,11 +5,15 @@ from collections.abc import Callable
 
 from ..errors import RefusedError
 from ..results import Entry
+from ..v1 import kv_pb2 as pb
 from .arguments import MAX_VALUE_BYTES, quoted
-from .reader import Found
+from .reader import Found, ScannedRange
 from .writes import (
+    MAX_COMPARED_BYTES,
     MAX_ITEMS,
     NO_VERSION,
+    Append,
+    AppendTerms,
     Check,
     Conditions,
     Delete,
@@ -35,14 +39,17 @@ class Workspace:
         """Of the fetched keys that the function has seen."""
         self.guards: dict[bytes, bytes] = {}
         """The value that the key of each required lock must have."""
+        self.ranges: dict[ScannedRange, None] = {}
+        """The ranges that the function has asked to scan, in that order."""
         self.stamps: dict[bytes, None] = {}
         self.stamped_keys = 0
         self._scans: list[tuple[Contains, dict[bytes, bytes]]] = []
         self._values: dict[bytes, tuple[bytes | None, PutTerms]] = {}
         self._increments: dict[bytes, int] = {}
+        self._appends: dict[bytes, list[tuple[bytes, AppendTerms]]] = {}
 
     def has_writes(self) -> bool:
-        return bool(self._values or self._increments)
+        return bool(self._values or self._increments or self._appends)
 
     def knows(self, key: bytes) -> bool:
         return key in self._values or key in self.fetched or self._scan_of(key) is not None
@@ -94,32 +101,102 @@ class Workspace:
         else:
             self._increments[key] = _add(key, self._increments.get(key, 0), by)
 
+    def append(self, log: bytes, value: bytes, terms: AppendTerms) -> None:
+        self._appends.setdefault(log, []).append((value, terms))
+
     def items(self) -> list[Item]:
         """The commit. If they fit, it checks the unused keys too, which ends their reservation."""
-        keys = dict.fromkeys([*self._values, *self._increments, *self.versions, *self.guards])
-        needed = [self._item(key) for key in keys]
-        unused = [key for key in self.fetched if key not in keys]
-        items = [*needed, *(Check(key, if_version=self.fetched[key].version) for key in unused)]
-        fit = len(items) <= MAX_ITEMS and size_of(items) <= MAX_VALUE_BYTES
-        return [*(items if fit else needed), *self.range_checks()]
+        items = [item for log in self._appends for item in self._append_items(log)]
+        items += map(self._write_item, [*self._values, *self._increments])
+        written = {item.key for item in items}
+        items += (self._guard_item(key) for key in self.guards if key not in written)
+        covered = written | self.guards.keys()
+        read = [key for key in self.versions if key not in covered]
+        unused = [key for key in self.fetched if key not in covered and key not in self.versions]
+        room = MAX_VALUE_BYTES - size_of(items)
+        checked = [*read, *unused]
+        fit = len(items) + len(checked) <= MAX_ITEMS and sum(map(len, checked)) <= room
+        return [*items, *self.key_checks(checked if fit else read, room), *self.range_checks()]
+
+    def key_checks(self, keys: list[bytes], room: int = MAX_VALUE_BYTES) -> list[Item]:
+        """Checks that fetched keys are unchanged. A renewal passes, as far as `room` allows."""
+        room -= sum(map(len, [*keys, *self.stamps]))
+        checks: list[Item] = []
+        for key in keys:
+            found = self.fetched[key]
+            if _is_renewable(found) and len(found.value) <= room:
+                room -= len(found.value)
+                checks.append(Check(key, if_value=found.value))
+            else:
+                checks.append(Check(key, if_version=found.version))
+        return checks
 
     def range_checks(self) -> list[Item]:
         return [RangeCheck(unchanged=stamp) for stamp in self.stamps]
 
+    def keys_to_confirm_with_values(self) -> list[bytes]:
+        """Returns the keys for one read with values. There are none if no key may be renewed.
+
+        Equal values, and absent keys, prove something only if they are seen at the same moment. So
+        those keys come first. The versions of the other keys can be read afterwards.
+        """
+        fetched = self.fetched
+        if not any(_is_renewable(fetched[key]) for key in self.versions):
+            return []
+        small = [key for key in fetched if len(fetched[key].value) <= MAX_COMPARED_BYTES]
+        small.sort(key=lambda key: (fetched[key].found, not _is_renewable(fetched[key])))
+        return small[:MAX_ITEMS]
+
+    def changed_key(self, with_values: Found, versions: Found) -> bytes | None:
+        """Returns a key that the function has seen, and that later reads show to have changed."""
+        for key, version in self.versions.items():
+            seen, latest = self.fetched[key], with_values.get(key)
+            if latest and latest.found and not latest.has_parts and _is_renewable(seen):
+                if latest.value != seen.value:
+                    return key
+            elif (latest or versions[key]).version != version:
+                return key
+        return None
+
     def _scan_of(self, key: bytes) -> dict[bytes, bytes] | None:
         return next((values for contains, values in self._scans if contains(key)), None)
 
-    def _item(self, key: bytes) -> Item:
+    def _conditions(self, key: bytes) -> Conditions:
         conditions: Conditions = {"if_version": self.versions[key]} if key in self.versions else {}
         if key in self.guards:
             conditions["if_value"] = self.guards[key]
+        return conditions
+
+    def _append_items(self, log: bytes) -> list[Item]:
+        if log in self._values or log in self._increments:
+            raise ValueError(
+                f"the transaction appends to the log {quoted(log)}, and also writes the key of "
+                "that name, which is the log's counter; not written; leave the counter to append"
+            )
+        conditions = self._conditions(log)
+        items: list[Item] = []
+        for value, expiry in self._appends[log]:
+            terms: AppendTerms = {**expiry, **conditions}
+            items.append(Append(log, value, **terms))
+        return items
+
+    def _write_item(self, key: bytes) -> Item:
+        conditions = self._conditions(key)
         if key in self._increments:
             return Increment(key, self._increments[key], **conditions)
-        if key not in self._values:
-            return Check(key, **conditions)
         value, expiry = self._values[key]
         terms: PutTerms = {**expiry, **conditions}
         return Delete(key, **conditions) if value is None else Put(key, value, **terms)
+
+    def _guard_item(self, key: bytes) -> Item:
+        if key in self.versions and self.fetched[key].value == self.guards[key]:
+            return Check(key, if_value=self.guards[key])  # The guard also checks what was read.
+        return Check(key, **self._conditions(key))
+
+
+def _is_renewable(found: pb.GetResponse) -> bool:
+    """Whether a key that was only read is compared by its value, which a renewal leaves alone."""
+    return found.expires_in_ms > 0 and len(found.value) <= MAX_COMPARED_BYTES
 
 
 def _incremented(key: bytes, value: bytes | None, by: int) -> bytes:

@@ -12,6 +12,8 @@ from .arguments import Data, Range, Seconds, to_amount, to_integer, to_key, to_t
 
 MAX_ITEMS = 1000
 MAX_RANGES = 16
+MAX_COMPARED_BYTES = 4096
+_EVENT_SUFFIX_BYTES = 21  # The key of an event is the log's name, a slash and 20 digits.
 
 
 class _NoVersion(int):
@@ -60,6 +62,10 @@ class TouchTerms(_Expiry, total=False):
 
     if_end: Literal["none", "set", "before", "after"]
     """The key has no expiry time, has one, or has one before or after the new one."""
+
+
+class AppendTerms(_Expiry, total=False):
+    """The expiry of an event, and the conditions on the counter of its log."""
 
 
 def names_its_terms[Function: Callable[..., Any]](function: Function) -> Function:
@@ -128,6 +134,19 @@ class Check(Item):
         super().__init__("check", key, conditions)
 
 
+class Append(Item):
+    """Appends an event to an event log. The expiry is the event's. Conditions test the counter.
+
+    The events of one log keep the order of their items, and must all have the same expiry.
+    """
+
+    @names_its_terms
+    def __init__(self, log: Data, value: Data, **terms: Unpack[AppendTerms]) -> None:
+        value = to_value(value)
+        super().__init__("append", log, terms, values=[value])
+        self._bytes += _EVENT_SUFFIX_BYTES + len(value)
+
+
 class RangeCheck(Item):
     def __init__(self, **condition: Any) -> None:
         self.key, self._bytes = b"", 0
@@ -150,7 +169,7 @@ def request(action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> 
 
 
 def item_messages(whole: str, given: Iterable[Item]) -> list[pb.BatchItem]:
-    """`whole` is "batch" or "transaction"."""
+    """Returns the items in the protocol's order. `whole` is "batch" or "transaction"."""
     items = sorted(given, key=lambda item: isinstance(item, RangeCheck))
     ranges = sum(isinstance(item, RangeCheck) for item in items)
     if ranges and whole == "batch":
@@ -162,16 +181,42 @@ def item_messages(whole: str, given: Iterable[Item]) -> list[pb.BatchItem]:
     for item in items:
         if not isinstance(item, Item):
             raise arguments.wrong_type(
-                "an item", item, "kvd.Put, Delete, Increment, Touch or Check"
+                "an item", item, "kvd.Put, Delete, Increment, Touch, Append or Check"
             )
     if (size := size_of(items)) > arguments.MAX_VALUE_BYTES:
         message = f"{whole} is {size} bytes, the limit is 4 MiB"
         raise arguments.too_large("items", message, arguments.MAX_VALUE_BYTES)
-    return [item._message for item in items]
+    appends = _merge_appends(item for item in items if isinstance(item, Append))
+    return [*appends, *(item._message for item in items if not isinstance(item, Append))]
 
 
 def size_of(items: Iterable[Item]) -> int:
     return sum(item._bytes for item in items)
+
+
+def _merge_appends(appends: Iterable[Append]) -> Iterable[pb.BatchItem]:
+    """Returns one item for each log, because the keys of a request must be distinct."""
+    merged: dict[bytes, pb.BatchItem] = {}
+    for append in appends:
+        if append.key in merged:
+            _check_same_terms(append.key, merged[append.key].write, append._message.write)
+        merged.setdefault(append.key, pb.BatchItem()).MergeFrom(append._message)
+    return merged.values()
+
+
+def _check_same_terms(log: bytes, earlier: pb.KeyWrite, later: pb.KeyWrite) -> None:
+    if (earlier.ttl_ms, earlier.expires_at_ms) != (later.ttl_ms, later.expires_at_ms):
+        raise ValueError(
+            f"two appends to the log {arguments.quoted(log)} have a different expiry; not written; "
+            "give them the same ttl or expires_at, or append them in separate calls"
+        )
+    for name in "if_version", "if_value", "if_exists":
+        in_both = earlier.HasField(name) and later.HasField(name)
+        if in_both and getattr(earlier, name) != getattr(later, name):
+            raise ValueError(
+                f"two appends to the log {arguments.quoted(log)} have a different {name}; not "
+                "written; conditions test the counter before all appends, so give only one"
+            )
 
 
 def _is_plain(terms: Mapping[str, Any]) -> bool:
@@ -217,6 +262,8 @@ def _misplaced(action: str, term: str) -> str:
         return "only a touch takes the condition if_end; leave it out"
     if action == "touch":
         return "a touch cannot keep the end of the key; give it a TTL, an end, or no expiry"
+    if action == "append":
+        return f"an append always makes a new key, so it takes no {term}; give ttl or expires_at"
     return f"a {'deletion' if action == 'delete' else action} takes no expiry; leave it out"
 
 
@@ -237,7 +284,7 @@ def _flag(given: bool) -> bool:
 
 def _compared(given: Data) -> bytes:
     value = arguments.to_bytes(given, "if_value")
-    if len(value) > 4096:
+    if len(value) > MAX_COMPARED_BYTES:
         raise ValueError(
             f"the value to compare is {len(value)} bytes, the limit is 4 KiB; "
             "compare the version instead"
@@ -265,6 +312,7 @@ _TERMS_OF: dict[str, Any] = {
     "put": PutTerms,
     "increment": PutTerms,
     "touch": TouchTerms,
+    "append": AppendTerms,
     "delete": Conditions,
     "check": Conditions,
 }
