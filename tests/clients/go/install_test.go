@@ -28,15 +28,15 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// examples returns the first program of the page, and the recipes as one file.
-func examples() (first, recipes string) {
+// examples returns the first program of the page, its test fixture, and the recipes as one file.
+func examples() (first, fixture, recipes string) {
 	page := string(must(os.ReadFile(library + "/README.md")))
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	recipes = "package main\n"
-	for _, block := range blocks[1:] {
+	for _, block := range blocks[2:] {
 		recipes += block[1]
 	}
-	return blocks[0][1], recipes
+	return blocks[0][1], blocks[1][1], recipes
 }
 
 // shell runs a script in a new folder with these files, beside a new node, and returns its output.
@@ -66,7 +66,7 @@ func shell(t *testing.T, files map[string]string, script string) string {
 }
 
 func TestEveryRecipeRunsWithTheModuleOfACheckoutBesideGeneratedStubs(t *testing.T) {
-	_, recipes := examples()
+	_, _, recipes := examples()
 	calls := string(must(os.ReadFile("testdata/recipes.go")))
 	functions := regexp.MustCompile(`(?m)^func (\w+\()`)
 	for _, function := range functions.FindAllStringSubmatch(recipes, -1) {
@@ -83,10 +83,24 @@ func TestEveryRecipeRunsWithTheModuleOfACheckoutBesideGeneratedStubs(t *testing.
 		go run .`)
 }
 
+// The second run of the test passes only if it gets an empty node again.
+func TestTheFixtureGivesEachTestANodeOfItsOwn(t *testing.T) {
+	_, fixture, _ := examples()
+	t.Setenv("program", must(filepath.Abs(must(exec.LookPath(testnode.Program())))))
+	output := shell(t, map[string]string{"app_test.go": fixture}, `
+		mkdir bin
+		ln -s "$program" bin/kvd
+		go mod edit -replace "$module=$library"
+		PATH="$PWD/bin:$PATH" go test -vet=off -count=2 -v .`)
+	if strings.Count(output, "--- PASS") != 2 {
+		t.Errorf("the test did not pass twice:\n%s", output)
+	}
+}
+
 // git is told to find the module's repository in a folder. The zip file that Go makes of it is what
 // a module proxy would serve, and the second install takes it from such a folder.
 func TestTheFirstProgramRunsWithTheModuleFromGitAndFromItsZipFile(t *testing.T) {
-	first, _ := examples()
+	first, _, _ := examples()
 	output := shell(t, map[string]string{"main.go": first}, `
 		export GIT_CONFIG_GLOBAL="$PWD/gitconfig" GIT_ALLOW_PROTOCOL=https:file
 		export GOMODCACHE="$PWD/_cache"

@@ -4,7 +4,6 @@
 package testnode
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
 	"os"
@@ -13,41 +12,20 @@ import (
 	"syscall"
 )
 
-// Command returns a command that runs $KVD_BIN, or the kvd in PATH, and dies with the test.
-func Command(arguments ...string) *exec.Cmd {
-	command := exec.Command(cmp.Or(os.Getenv("KVD_BIN"), "kvd"), arguments...)
-	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return command
-}
+// Program returns $KVD_BIN, or the name of the kvd in PATH.
+func Program() string { return cmp.Or(os.Getenv("KVD_BIN"), "kvd") }
 
-// Reserve returns an address on loopback that refuses connections, and that only a node of this
-// process will listen on. The next port, for a node's peers, is reserved too.
+// Reserve returns an address on loopback that refuses connections until the process ends.
 func Reserve() string {
-	for {
-		if port, err := bind(0); err != nil {
-			panic(err)
-		} else if _, err := bind(port + 1); err == nil {
-			return fmt.Sprint("127.0.0.1:", port)
-		}
-	}
-}
-
-// bind takes a free port until the process ends, and then shares it with whoever names it.
-func bind(port int) (int, error) {
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return 0, err
+	if err == nil {
+		err = syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
 	}
-	loopback := &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}
-	if err := syscall.Bind(socket, loopback); err != nil {
-		return 0, cmp.Or(err, syscall.Close(socket))
+	bound, nameErr := syscall.Getsockname(socket)
+	if err := cmp.Or(err, nameErr); err != nil {
+		panic(err)
 	}
-	bound, err := syscall.Getsockname(socket)
-	if err != nil {
-		return 0, err
-	}
-	return bound.(*syscall.SockaddrInet4).Port,
-		syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+	return fmt.Sprint("127.0.0.1:", bound.(*syscall.SockaddrInet4).Port)
 }
 
 // RunWithDev runs tests while `kvd --dev` serves at $KVCTL_ENDPOINTS, and returns their exit code.
@@ -57,16 +35,18 @@ func RunWithDev(tests func() int) int {
 			os.Unsetenv(name)
 		}
 	}
-	address, log := Reserve(), &strings.Builder{}
-	dev := Command("--dev", "--listen", address)
+	dev, log := exec.Command(Program(), "--dev", "--listen", "127.0.0.1:0"), &strings.Builder{}
+	dev.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // It dies with the test.
 	dev.Stderr = log
 	output, err := dev.StdoutPipe()
 	if err = cmp.Or(err, dev.Start()); err != nil {
 		fmt.Fprintf(os.Stderr, "start kvd: %v; put it into PATH, or set KVD_BIN\n", err)
 		return 1
 	}
-	if !bufio.NewScanner(output).Scan() { // Its first line comes when it serves.
-		fmt.Fprintf(os.Stderr, "kvd --dev has ended: %v\n%s", dev.Wait(), log)
+	var address string
+	if _, err := fmt.Fscanln(output, &address); err != nil { // The line comes when it serves.
+		dev.Process.Signal(syscall.SIGTERM)
+		fmt.Fprintf(os.Stderr, "kvd --dev has printed no address: %v\n%s", cmp.Or(dev.Wait(), err), log)
 		return 1
 	}
 	defer dev.Wait()

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"slices"
+	"sync"
 	"time"
 
 	"go.opentelemetry.io/otel/sdk/trace"
@@ -37,6 +39,9 @@ func main() {
 	single(ctx, c)
 	locks(ctx, c)
 	several(ctx, c)
+	outbox(ctx, c)
+	history(ctx, c)
+	clicks(ctx, c)
 	traced(ctx)
 }
 
@@ -47,6 +52,62 @@ func traced(ctx context.Context) {
 	must(must(OpenTraced(ctx, tracer)).Put(ctx, "traced", nil))
 	span := spans.Ended()[0]
 	expect("kvd put true", span.Name(), span.Parent().Equal(parent.SpanContext()))
+}
+
+// outbox lets two consumers with one cursor count the same events. Neither may count one again.
+func outbox(ctx context.Context, c *kvd.Client) {
+	consuming, stop := context.WithCancel(ctx)
+	var consumers sync.WaitGroup
+	expect("<nil>", Ship(ctx, c, "1"))
+	for range 2 {
+		consumers.Go(func() {
+			err := Consume(consuming, c, "{shipments}/events", "billing/position",
+				func(tx *kvd.Tx, event kvd.LogEvent) error {
+					tx.Increment("billing/order/"+string(event.Value), 1)
+					return nil
+				})
+			expect("true", errors.Is(err, context.Canceled))
+		})
+	}
+	expect("<nil> <nil>", Ship(ctx, c, "2"), Ship(ctx, c, "3"))
+	for update, err := range c.Watch(ctx, kvd.WatchOptions{Key: "billing/position"}) {
+		isLast := func(event kvd.Event) bool { return string(event.Value) == "3" }
+		if slices.ContainsFunc(must(update, err).Events, isLast) {
+			break
+		}
+	}
+	stop()
+	consumers.Wait()
+	for _, order := range []string{"1", "2", "3"} {
+		expect("1", string(must(c.Get(ctx, "billing/order/"+order)).Value))
+	}
+}
+
+func history(ctx context.Context, c *kvd.Client) {
+	expect("<nil> <nil>", Revise(ctx, c, "page", []byte{}), Revise(ctx, c, "page", []byte("b")))
+	expect("<nil>", RollBack(ctx, c, "page", 2))
+	expect("0", len(must(c.Get(ctx, "page")).Value))
+	expect("<nil> []", RollBack(ctx, c, "page", 1), said(Keys(ctx, c, "page")))
+	expect("page has no change 5", RollBack(ctx, c, "page", 5))
+	expect("4", string(must(c.Get(ctx, HistoryOf("page"))).Value))
+}
+
+func clicks(ctx context.Context, c *kvd.Client) {
+	for _, user := range []string{"ann", "bob", "ann"} {
+		must(RecordClick(ctx, c, user, []byte(user)))
+	}
+	var logs []string
+	for number := range uint32(clickLogs) {
+		users := ""
+		for event, err := range c.Events(ctx, ClickLog(number)) {
+			users += string(must(event, err).Value)
+		}
+		if users != "" {
+			logs = append(logs, users)
+		}
+	}
+	slices.Sort(logs)
+	expect("[annann bob]", logs)
 }
 
 func single(ctx context.Context, c *kvd.Client) {
