@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "server/gateway/recorder.h"
 #include "server/observability/line_logger.h"
 
 namespace kvd::gateway {
@@ -43,6 +44,15 @@ TEST_F(AuditLogTest, ManyDeletionsOfOneClientGetOneLineSoonAfterTheirEnd) {
               ElementsAre(HasSubstr(R"(from=many action="delete many keys" keys=100 prefix=a/ )")));
   audit_.Flush();
   EXPECT_EQ(lines_.size(), 1U);
+}
+
+TEST_F(AuditLogTest, ATrimCountsAsTheDeletionsOfItsEvents) {
+  ActivitySampler activity(now_);
+  Recorder recorder(activity, audit_);
+  const auto notes = recorder.Begin({.host = "many"}, node::EventLogTrim{"{t}", 500}, now_);
+  recorder.OnResult(*notes, node::EventLogTrimmed{.deleted = 300}, now_);
+  audit_.Flush();
+  EXPECT_THAT(lines_, ElementsAre(HasSubstr("keys=300 prefix={t}/")));
 }
 
 TEST_F(AuditLogTest, TheDeletionsOfAllThreadsAddUp) {

@@ -57,6 +57,31 @@ TEST_F(AuthorizerTest, ReadingAndWritingTakeARightEach) {
   EXPECT_EQ(Refused(partition::Increment{"rw/k"}), "");
 }
 
+TEST_F(AuthorizerTest, AnEventLogIsReadWithOneRightAndChangedWithBoth) {
+  const auto append = [](const char* log) {
+    return partition::Mutation(
+        node::KeyWrite{.key = log, .action = node::KeyWrite::Action::kAppend});
+  };
+  EXPECT_EQ(Refused(node::EventLogRead{"r/{t}"}), "");
+  EXPECT_THAT(Refused(node::EventLogRead{"w/{t}"}), HasSubstr("may not read the events of"));
+  EXPECT_EQ(Refused(append("rw/{t}")), "");
+  EXPECT_THAT(Refused(append("w/{t}")), HasSubstr("may not append to"));
+  EXPECT_EQ(Refused(node::EventLogTrim{"rw/{t}"}), "");
+  EXPECT_THAT(Refused(node::EventLogTrim{"r/{t}"}), HasSubstr("may not trim"));
+
+  authorizer_.SetRules(RulesOf(
+      {{"*", {Permission::kRead}, "{t}/"}, {"*", {Permission::kRead, Permission::kWrite}, "{t}"}}));
+  EXPECT_THAT(Refused(append("{t}")), HasSubstr("may not append to"));
+}
+
+TEST_F(AuthorizerTest, ReservingARangeTakesTheRightToWriteIt) {
+  const auto reserve = [](const char* prefix) {
+    return node::AtomicRead{.keys = {}, .reserves = true, .ranges = {{KeyRange::OfPrefix(prefix)}}};
+  };
+  EXPECT_EQ(Refused(reserve("rw/")), "");
+  EXPECT_THAT(Refused(reserve("r/")), HasSubstr("may not reserve"));
+}
+
 TEST_F(AuthorizerTest, RulesThatAnotherThreadSetsHoldAtOnce) {
   for (const std::string prefix : {"a/", "b/", "c/"}) {
     EXPECT_NE(Refused(node::Get{prefix}), "");

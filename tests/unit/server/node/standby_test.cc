@@ -9,6 +9,7 @@
 #include <string>
 
 #include "common/reserved_keys.h"
+#include "tests/unit/server/node/appends.h"
 #include "tests/unit/server/node/transactions/transacting.h"
 
 namespace kvd::node {
@@ -75,6 +76,14 @@ TEST_F(StandbyTest, OnlyTheCopyWritesUntilThePromotionAndThenOnlyOthers) {
   PromoteStandby();
   ExpectWritten(SetBoth("new"));
   ExpectBarred(PutAsCopy(Set(a_, "late")));
+}
+
+TEST_F(StandbyTest, AStandbyOfOnlyTheEventsOfALogRefusesItsAppends) {
+  const Standby standby{"{t}/", kIdOfCopy, Uuid{{1}}, "east"};
+  ExpectWritten(world_.Call(kN2, Administer{SetStandby{standby}}));
+  world_.PassUntil([this] { return Confirmed() == 1; });
+  ExpectReadOnly(Transact({AppendOf("{t}", {"v"})}));
+  ExpectWritten(Transact({AppendOf("{t}x", {"v"})}));
 }
 
 TEST_F(StandbyTest, ChecksMessagesAndExpiryPass) {

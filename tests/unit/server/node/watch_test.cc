@@ -13,9 +13,11 @@
 #include <vector>
 
 #include <tuple>
+#include "common/event_log.h"
 #include "server/node/watch/recent_events.h"
 #include "server/node/watch/watch_token.h"
 #include "server/node/watch/watches.h"
+#include "tests/unit/server/node/appends.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::node {
@@ -329,6 +331,35 @@ TEST_F(WatchTest, WhoCatchesUpGetsTheVersionAndKindOfTheRemoval) {
   Write(KeyWrite{.key = "{t}", .value = "v", .lifetime = {partition::Lifetime::Kind::kTtl, 1000}});
   LetRecordingEnd();
   EXPECT_THAT(Open("{t}", token).Read(), ElementsAre("~{t} expired"));
+}
+
+TEST_F(WatchTest, WhoCatchesUpGetsTheEventsThatAppendsHaveWritten) {
+  const auto event = [](uint64_t position, const std::string& what) {
+    return "~" + EventKey("{t}", position) + what;
+  };
+  Write(AppendOf("{t}", std::vector<std::string>(100, "seen")));
+  const std::string token = TokenOf("{t}");
+  LetRecordingEnd();
+  Write(AppendOf("{t}", {"a", "b", "c"}));
+  Write(AppendOf("{t}", {"d", "e"}));
+  // These writes give old events higher versions than the new ones have, and make a gap.
+  Set(EventKey("{t}", 100), "put");
+  Set(EventKey("{t}", 102), "put");
+  Write(Delete{EventKey("{t}", 104)});
+  EXPECT_THAT(Open("{t}", token).Read(),
+              ElementsAre(event(101, "=a"), event(103, "=c"), event(105, "=e"), "~{t}=105",
+                          event(100, "=put"), event(102, "=put"), event(104, " deleted")));
+}
+
+TEST_F(WatchTest, AFollowerOfALogGetsNewEventsWithTheCounterButNoTrims) {
+  Write(AppendOf("{t}", {"old"}));
+  WatchClient watch(world_, other_,
+                    {.query = {.key = "{t}", .is_prefix = false, .with_events = true}});
+  EXPECT_THAT(watch.Read(), ElementsAre("~{t}=1"));
+  Write(Delete{EventKey("{t}", 1)});
+  Set("{t}/other", "v");
+  Write(AppendOf("{t}", {"new"}));
+  EXPECT_THAT(watch.Read(), ElementsAre("{t}=2", EventKey("{t}", 2) + "=new"));
 }
 
 TEST_F(WatchTest, AsOfStaysBeforeAWriteThatIsNotToldYet) {

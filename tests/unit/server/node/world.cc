@@ -71,6 +71,18 @@ struct Shown {
     if (read.failed_start) return "range " + *read.failed_start + " has changed";
     return read.token.empty() ? "ranges" : "snapshot";
   }
+  std::string operator()(const EventLogPage& page) const {
+    std::string shown = "events";
+    uint64_t position = page.first;
+    for (const std::string& value : page.values) {
+      shown += " " + std::to_string(position++) + "=" + value;
+    }
+    return shown + " of " + std::to_string(page.last);
+  }
+  std::string operator()(const EventLogTrimmed& trimmed) const {
+    const std::string rest = trimmed.next != 0 ? ", next " + std::to_string(trimmed.next) : "";
+    return "trimmed " + std::to_string(trimmed.deleted) + rest;
+  }
   std::string operator()(const Held& /*held*/) const { return "held"; }
   std::string operator()(const StandbyState& state) const {
     return "complete at " + std::to_string(state.complete_at) +

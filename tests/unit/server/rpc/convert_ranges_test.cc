@@ -133,14 +133,30 @@ TEST_F(ConvertRangesTest, ACallAsksForAReplicatedSnapshotOrRenewsOne) {
   EXPECT_THAT(Refused<pb::SnapshotRequest>("renew: 'x'"), HasSubstr("is damaged"));
 }
 
+TEST_F(ConvertRangesTest, AReadKeepsOnlyTheRangesThatItCanReserveOrRelease) {
+  const std::string ranges = "ranges { prefix: 'a' } ranges { start: 'k' end: 'k' } ";
+  const auto ranges_of = [&](const std::string& text) {
+    return std::get<node::AtomicRead>(Accepted(Parsed<pb::ReadRequest>(ranges + text))).ranges;
+  };
+  EXPECT_EQ(ranges_of("reserve: true"), (std::vector<node::RangeCheck>{{{"a", "b"}}}));
+  EXPECT_TRUE(ranges_of("").empty());
+}
+
+TEST_F(ConvertRangesTest, AnAppendNeedsAValueAndCannotKeepATtl) {
+  EXPECT_THAT(Refused<pb::WriteRequest>("key: '{t}' write { append {} }"), HasSubstr("no value"));
+  EXPECT_THAT(
+      Refused<pb::WriteRequest>("key: '{t}' write { append { values: '' } keep_ttl: true }"),
+      HasSubstr("an append takes"));
+}
+
 TEST_F(ConvertRangesTest, WhatNodesSendEachOtherArrivesAsItWasSent) {
   const node::Age age{5, 6};
   const PartitionId to{7};
-  const std::vector<node::RangeHold::Range> ranges = {{{"a", "b"}, 1}, {{}, 10'001}};
+  const std::vector<node::RangeHold::Range> ranges = {{{"a", "b"}, 1}, {{}, 10'001, true}};
   for (const node::Operation& operation : std::vector<node::Operation>{
            node::Command{.mutation = partition::Batch{{partition::Put{"k", "v"}}},
                          .is_transaction = true,
-                         .ranges = {check_, {{"b", "a"}}}},
+                         .ranges = {check_, {{"b", "a"}}, {{}, {{to, {1, 2, 3}}}, 7, true}}},
            node::ScanPart{{.range = {}, .limit = 1, .max_bytes = 2, .view = node::RangeSnapshot{3}},
                           false,
                           {to}},
@@ -150,13 +166,15 @@ TEST_F(ConvertRangesTest, WhatNodesSendEachOtherArrivesAsItWasSent) {
            .marks = {4}},
            node::Errand{to, node::RangeHold{.age = age, .ranges = ranges, .replicated_as = 3}},
            node::Errand{to, node::RangeHold{age, node::HoldPurpose::kMoment, ranges}},
+           node::Errand{to, node::RangeHold{age, node::HoldPurpose::kReservation, ranges}},
            node::Errand{to,
                         node::RangeHold{age, node::HoldPurpose::kCheck, ranges, {to, 8, 9}, true}},
-           node::Errand{to, node::Release{age, {10, 11}, false, 12}}}) {
+           node::Errand{to, node::Release{age, {10, 11}, false, 12, true}}}) {
     node::Frame frame = FrameWith(operation);
     frame.released_snapshots = {13};
     frame.replies.push_back(
-        {.id = 2, .result = node::Held{.index = 1, .time = 2, .digests = {{3, 4}}, .snapshot = 5}});
+        {.id = 2,
+         .result = node::Held{.index = 1, .time = 2, .digests = {{3, 4, 6}}, .snapshot = 5}});
     const auto arrived = FromProto(ToProto(frame));
     ASSERT_TRUE(arrived) << operation.index();
     EXPECT_EQ(arrived->forwards.at(0).operation, operation);

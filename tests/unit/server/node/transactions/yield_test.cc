@@ -69,6 +69,10 @@ bool kvd::partition::IsBroken(DamageRule /*rule*/) {
   return false;
 }
 
+bool kvd::partition::IsBroken(AppendRule /*rule*/) {
+  return false;
+}
+
 bool kvd::partition::IsBroken(PartsRule /*rule*/) {
   return false;
 }
