@@ -18,6 +18,11 @@ def bad_arguments_are_refused_before_anything_is_sent(stage: Stage) -> None:
         ({"op": "transact", "items": many}, "has 1001 operations, the limit is 1000"),
         ({"op": "transact", "items": [{"action": "check", "key": "k"}]}, "has no condition"),
         ({"op": "scan", "start": "b", "end": "a"}, "the range is upside down"),
+        ({"op": "append", "key": "{t}", "value": "v", "ttl_ms": 0}, "a TTL is 1 ms to 100 years"),
+        ({"op": "append", "key": "", "value": "v"}, "empty"),
+        ({"op": "events", "key": ""}, "empty"),
+        ({"op": "follow", "key": ""}, "empty"),
+        ({"op": "trim", "key": "", "through": 1}, "empty"),
     ]
 
     @stage.each
@@ -74,7 +79,9 @@ def a_closed_client_is_refused(me: Player) -> None:
     calls: list[Json] = [
         {"op": "get", "key": "k"}, {"op": "put", "key": "k", "value": "v"},
         {"op": "scan", "prefix": ""}, {"op": "watch", "prefix": ""}, {"op": "mirror", "prefix": ""},
-        {"op": "lock", "key": "l", "ttl_ms": 1000, "wait_ms": 0}]
+        {"op": "lock", "key": "l", "ttl_ms": 1000, "wait_ms": 0},
+        {"op": "append", "key": "{t}", "value": "v"}, {"op": "events", "key": "{t}"},
+        {"op": "follow", "key": "{t}"}, {"op": "trim", "key": "{t}", "through": 1}]
     for call in calls:
         me.send(**call).error("bad_input", says="closed")
 

@@ -142,6 +142,7 @@ def a_standby_serves_reads_and_says_why_it_refuses_writes(stage: Stage) -> None:
     source, standby = Site(stage, "east"), Site(stage, "west")
     source.make_standby(standby, "west", stage.folder / "standby.json")
     writes: list[Json] = [{"op": "put", "key": "k", "value": "v"},
+                          {"op": "append", "key": "{t}log", "value": "v"},
                           {"op": "transact", "items": [put("a", "1"), put("b", "2")]}]
 
     @stage.each

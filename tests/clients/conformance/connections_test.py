@@ -213,7 +213,8 @@ def a_call_without_permission_is_refused_and_not_retried(stage: Stage) -> None:
         {"op": "put", "key": "secret", "value": "v"}, {"op": "get", "key": "secret"},
         {"op": "delete_many", "keys": ["a", "b", "secret"]},  # In a pipeline.
         {"op": "increments", "key": "secret", "times": 1},  # In C++, by the class Pipeline.
-        {"op": "watch", "prefix": "secret"}]
+        {"op": "watch", "prefix": "secret"}, {"op": "append", "key": "secret{t}", "value": "v"},
+        {"op": "follow", "key": "secret{t}"}]
     turn = threading.Lock()  # The node counts the denials of all players together.
 
     @stage.each
@@ -234,8 +235,10 @@ def a_call_without_permission_is_refused_and_not_retried(stage: Stage) -> None:
 
 
 def start_mock(stage: Stage, kind: str) -> str:
-    """Debian's Python has the module grpc."""
-    mock = Program(["/usr/bin/python3", "-B", Path(__file__).with_name("mock_node.py"), kind], {})
+    """Starts mock_KIND.py, or else that kind of mock_node.py. Debian's Python has grpc."""
+    own = Path(__file__).with_name(f"mock_{kind}.py")
+    script: list[str | Path] = [own] if own.exists() else [own.with_name("mock_node.py"), kind]
+    mock = Program(["/usr/bin/python3", "-B", *script], {})
     stage.cleanup.callback(mock.end)
     address = mock.stdout.readline().decode().strip()
     expect(address, "the address of the mock node", None if address else mock.end())

@@ -24,7 +24,8 @@ Json = dict[str, Any]
 _KEYS = {"key", "keys", "failed_key", "prefix", "start", "end", "from", "to", "count", "dropped",
          "restored"}
 _BYTES = _KEYS | {"value", "if_value", "resume", "cursor"}
-_WIDE = {"version", "if_version", "actual_version", "token", "by", "sum", "sums", "total"}
+_WIDE = {"version", "if_version", "actual_version", "token", "by", "sum", "sums", "total",
+         "position", "after", "through", "next_position"}
 
 
 def _encode(value: Any, space: str, name: str = "") -> Any:

@@ -38,6 +38,26 @@ def a_waiter_gets_a_released_lock_with_a_higher_token(me: Player) -> None:
     expect_equal((me.value_of("lock"), holder.notes[1:]), (None, []))
 
 
+@step()
+def the_client_and_a_mirror_name_the_holder_of_a_lock(me: Player) -> None:
+    def expect_holder(name: str | None) -> None:
+        me.ok("mirror_sync")
+        for mirrored in (False, True):
+            expect_fields(me.ok("holder", key="lock", mirrored=mirrored), holder=name)
+
+    me.ok("mirror", prefix="")
+    expect_holder(None)
+    holder = lock(me, ttl_ms=600_000)
+    expect_holder(str(me.value_of("lock")).rpartition(" ")[0])
+    me.cancel(holder).ok()
+    expect_holder(None)
+    me.ok("put", key="lock", value="worker 7 0123456789abcdef")
+    expect_holder("worker 7")
+    for other_form in ("worker 0123456789abcde", "worker 0123456789abcdeg", "0123456789abcdef"):
+        me.ok("put", key="lock", value=other_form)
+        expect_holder(other_form)
+
+
 @scenario()
 def the_waiters_of_one_client_do_not_race_for_a_lock(stage: Stage) -> None:
     @stage.each

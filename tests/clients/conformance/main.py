@@ -128,7 +128,8 @@ def interrupt(_number: int, _frame: object) -> None:
 def main() -> int:
     for topic in ("operations", "scans", "bad_input", "retries", "transactions", "watches", "locks",
                   "collections", "connections", "snapshots", "states", "ranges", "whole_changes",
-                  "sessions", "clusters", "members", "overload", "watch_gaps", "web"):
+                  "appends", "event_reads", "followers", "renewals", "busy_ranges", "sessions",
+                  "claims", "mirrors", "clusters", "members", "overload", "watch_gaps", "web"):
         importlib.import_module(f"{topic}_test")
     names, scenarios = parse_arguments()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # A driver that hangs gets SIGABRT.

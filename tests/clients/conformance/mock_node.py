@@ -17,6 +17,7 @@
 
 It stores nothing. Every key has VERSION, and a condition on the version N finds N + 2. It prints
 its addresses, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
+The other files mock_*.py have one kind of node each, and are run without an argument.
 """
 
 import io
@@ -26,12 +27,13 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 import grpc
 
 VERSION = 2**64 - 3
-IN_PIPELINE = {3: "Get", 4: "Put", 5: "Delete", 8: "Write", 9: "Scan", 10: "Transact", 11: "Read"}
+IN_PIPELINE = {3: "Get", 4: "Put", 5: "Delete", 7: "Batch", 8: "Write", 9: "Scan", 10: "Transact",
+               11: "Read", 12: "ReadEvents", 13: "TrimEvents"}
 SERVED = {2: "n1"}
 IDENTITY = b"0123456789abcdef"
 SHED = grpc.StatusCode.RESOURCE_EXHAUSTED, "Received RST_STREAM with error code 11"
@@ -93,7 +95,17 @@ def await_end(context: Any) -> None:
         ended.wait()
 
 
+class Refusal(Exception):
+    """Ends a call with this status. A node that answers None uses the status of its kind."""
+
+    def __init__(self, refusal: Message) -> None:
+        super().__init__(refusal[2])
+        self.status = refusal
+
+
 class Node(grpc.GenericRpcHandler):
+    release: Message = {5: "0.13.0", 6: 10}  # The version and the feature level in a Ping.
+
     def __init__(self, kind: str, address: str) -> None:
         self._refusal = REFUSALS.get(kind, REFUSALS["upgrading"])
         self._address = address
@@ -113,7 +125,7 @@ class Node(grpc.GenericRpcHandler):
         answers: dict[str, Message] = {
             "Get": {1: True, 2: "v", 3: VERSION, 15: SERVED},
             "Scan": {2: 0},
-            "Ping": {1: "demo", 2: "n1", 3: IDENTITY, 4: IDENTITY, 5: "0.13.0", 6: 10, 7: 1},
+            "Ping": {1: "demo", 2: "n1", 3: IDENTITY, 4: IDENTITY, 7: 1} | self.release,
             "GetRing": {1: "demo", 2: IDENTITY, 3: 1, 4: 1, 6: [{1: b"\0", 3: 1}] * 16, 8: 1,
                         5: {1: "n1", 2: IDENTITY, 3: self._address, 5: 1}}}
         return answers.get(method)
@@ -125,11 +137,17 @@ class Node(grpc.GenericRpcHandler):
     def _call(self, method: str, request: bytes, context: Any) -> bytes:
         if self._ignores(method, dict(fields(request)), context):
             await_end(context)
-        answer = self._answer(method, request)
+        answer, refusal = self._answer_or_refusal(method, request)
         if answer is None:
-            context.set_trailing_metadata([("grpc-status-details-bin", encode(self._refusal))])
-            context.abort(CODES[self._refusal[1]], self._refusal[2])
+            context.set_trailing_metadata([("grpc-status-details-bin", encode(refusal))])
+            context.abort(CODES[refusal[1]], refusal[2])
         return encode(answer or {})
+
+    def _answer_or_refusal(self, method: str, data: bytes) -> tuple[Message | None, Message]:
+        try:
+            return self._answer(method, data), self._refusal
+        except Refusal as refusal:
+            return None, refusal.status
 
     def _pipeline(self, requests: Iterator[bytes], context: Any) -> Iterator[bytes]:
         context.send_initial_metadata([])
@@ -140,9 +158,15 @@ class Node(grpc.GenericRpcHandler):
                 method = IN_PIPELINE.get(kind, "")
                 if self._ignores(method, dict(fields(operation[kind])), context):
                     continue
-                answer = self._answer(method, operation[kind])
-                result = {kind: answer} if answer else {2: self._refusal}
+                answer, refusal = self._answer_or_refusal(method, operation[kind])
+                result = {kind: answer} if answer else {2: refusal}
                 yield encode({1: {1: operation.get(1, 0)} | result})
+
+
+class CurrentNode(Node):
+    """Is at feature level 11."""
+
+    release = {5: "0.14.0", 6: 11}
 
 
 class SheddingNode(Node):
@@ -282,9 +306,10 @@ class UnstampedNode(Node):
 class OldNode(Node):
     """Is at feature level 9. It answers only the calls of a handshake, and refuses all others."""
 
+    release = {5: "0.12.0", 6: 9}
+
     def _answer(self, method: str, data: bytes) -> Message | None:
-        answer = super()._answer(method, data) if method in ("Ping", "GetRing") else None
-        return answer | {5: "0.12.0", 6: 9} if answer and method == "Ping" else answer
+        return super()._answer(method, data) if method in ("Ping", "GetRing") else None
 
 
 class StallingNode(Node):
@@ -350,8 +375,8 @@ class ReservingNode(Node):
         return values | {2: "token", 3: folder.endswith(b"busy")}
 
 
-class ScanningNode(Node):
-    """Is at feature level 11, and logs the requests of each folder. A get returns that log.
+class ScanningNode(CurrentNode):
+    """Logs the requests of each folder. A get returns that log.
 
     A folder whose name ends with the number N has N keys, and each page has one of them. A value
     has 1 MiB, and S more bytes in the folder's snapshot number S. An atomic read comes in pieces of
@@ -382,8 +407,7 @@ class ScanningNode(Node):
         if method == "Read":
             keys = [key.decode() for number, key in fields(data) if number == 1]
             return self._piece(keys, request.get(7))
-        answer = super()._answer(method, data)
-        return answer | {5: "0.14.0", 6: 11} if answer and method == "Ping" else answer
+        return super()._answer(method, data)
 
     def _begin_state(self, folder: str, verb: str) -> int:
         with self._mutex:
@@ -491,18 +515,23 @@ def make_nodes(kind: str, addresses: list[str]) -> list[Node]:
     return [kinds.get(kind, Node)(kind, addresses[0])]
 
 
-def main() -> None:
-    kind = sys.argv[1]
-    count = 2 if kind in ("refusing", "holding", "stuck") else 1
-    servers = [grpc.server(ThreadPoolExecutor(64)) for _ in range(count)]
+def serve(nodes_at: Callable[[list[str]], list[Node]], count: int = 1) -> None:
+    """Serves the nodes that `nodes_at` makes for so many addresses, until the input ends."""
+    servers = [grpc.server(ThreadPoolExecutor(256)) for _ in range(count)]
     addresses = [f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}" for server in servers]
-    for server, node in zip(servers, make_nodes(kind, addresses)):
+    for server, node in zip(servers, nodes_at(addresses)):
         server.add_generic_rpc_handlers([node])
         server.start()
     print(*addresses, flush=True)
     sys.stdin.read()
     for server in servers:
         server.stop(None)
+
+
+def main() -> None:
+    kind = sys.argv[1]
+    serve(lambda addresses: make_nodes(kind, addresses),
+          count=2 if kind in ("refusing", "holding", "stuck") else 1)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """A session keeps its keys alive, and never touches what somebody else has written."""
 
 from driver import Request
-from expect import eventually, expect_equal
+from expect import eventually, expect, expect_equal
 from relay import ANSWERS
 from snapshots_test import pairs_of
 from stage import Player, Stage, scenario, step
@@ -51,12 +51,45 @@ def a_session_renews_its_own_keys_and_deletes_them_at_its_end(me: Player) -> Non
 
 
 @step()
-def the_keys_of_one_tag_of_a_session_are_written_together(me: Player) -> None:
+def a_put_of_a_session_does_not_renew_its_other_keys(me: Player) -> None:
     me.send("session", ttl_ms=0).error("bad_input", says="a TTL is 1 ms to 100 years")
-    request = session(me, "{t}a", "{t}b", ttl_ms=600_000)
+    request = session(me, "{t}a", ttl_ms=600_000)
     me.send("session_put", target=request.id, key="", value="").error("bad_input", says="empty")
-    first, second = me.ok("read", keys=["{t}a", "{t}b"])["entries"]
-    expect_equal(first["version"], second["version"])
+    version = me.ok("get", key="{t}a")["version"]
+    me.ok("session_put", target=request.id, key="{t}b", value="own")
+    expect_equal(me.ok("get", key="{t}a")["version"], version)
+
+
+@step()
+def steady_puts_do_not_postpone_the_renewal_of_the_keys_of_one_tag(me: Player) -> None:
+    def are_renewed_together() -> bool:
+        me.ok("session_put", target=request.id, key="{t}busy", value="own")
+        first, second = me.ok("read", keys=["{t}a", "{t}b"])["entries"]
+        expect(first["found"] and second["found"], "that no key expires")
+        return bool(first["version"] == second["version"])
+
+    request = session(me, "{t}a", "{t}b")
+    eventually("one renewal of both keys", are_renewed_together)
+
+
+@scenario()
+def a_session_learns_at_once_of_all_keys_that_another_client_has_deleted(stage: Stage) -> None:
+    kept, gone = ["{t}kept"], [f"{{t}}gone/{number}" for number in range(30)]
+
+    @stage.each
+    def _(me: Player) -> None:
+        def requests() -> int:
+            return sum(each["operation"] != "get_ring" and each["number"] == 1
+                       for each in me.ok("attempts")["attempts"])
+
+        me.open(stage.nodes.endpoints(), record_attempts=True)
+        request = session(me, *kept, *gone)
+        before = requests()
+        me.ok("transact", items=[{"action": "delete", "key": key} for key in gone])
+        await_news(request, *(f"dropped {key}" for key in gone))
+        sent = requests() - before
+        expect(1 < sent < len(gone) / 2, "a few requests, and not one for each deleted key", sent)
+        expect_equal(stored(me), ["{t}kept=own"])
 
 
 @step()
@@ -99,7 +132,7 @@ def a_session_restores_its_absent_keys_after_an_outage(stage: Stage) -> None:
 
 @scenario()
 def a_session_keeps_its_keys_when_an_answer_is_lost(stage: Stage) -> None:
-    """The put renews the other key, so that the session no longer knows its version."""
+    """The session learns the version of a key only when it repeats the put."""
     stage.nodes.hide()  # So that each client has only its own relay.
 
     @stage.each

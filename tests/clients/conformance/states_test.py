@@ -142,6 +142,8 @@ def a_cluster_at_level_10_serves_every_default_and_refuses_what_it_cannot_promis
         expect_equal(list(map(len, values_of(me.ok("get_many", keys=large)))), [900_000] * 5)
         expect_equal(values_of(me.ok("get_many", keys=many)), [""] * 1001)
         me.send("read", keys=large).error("refused")
+        expect_fields(me.send("append", key="{t}log", value="v").error("refused"),
+                      reason="NODE_TOO_OLD")
         me.send("get_many", keys=large, atomic=True).error("refused")
         expect_fields(me.ok("count", snapshot=snapshot(me, {"prefix": "k/"}).id), count=5)
         me.ok("mirror", prefix="m/")

@@ -32,8 +32,9 @@ def mirrored(me: Player, client: str = "main") -> dict[str, str]:
     return {entry["key"]: entry["value"] for entry in me.ok("mirrored", client=client)["entries"]}
 
 
-def await_mirrored(me: Player, expected: dict[str, str]) -> None:
-    eventually(f"the map has {len(expected)} keys, as written", lambda: mirrored(me) == expected)
+def await_mirrored(me: Player, expected: dict[str, str], client: str = "main") -> None:
+    eventually(f"the map has {len(expected)} keys, as written",
+               lambda: mirrored(me, client) == expected)
 
 
 @step()
