@@ -301,6 +301,139 @@ class SessionsTest(WorkloadTest):
         self.expect("wrong session", calls, {})
 
 
+class EventsTest(WorkloadTest):
+    workload = "events"
+    LOG, COUNT, LAST = "0/{t}log", "0/shared/count", "0/shared/last"
+
+    def append(self, begin: int, value: str, answer: Json | int) -> Call:
+        told = {"position": answer} if isinstance(answer, int) else answer
+        return call("append", begin, told, key=self.LOG, value=value)
+
+    def write(self, begin: int, values: str, answer: Json = WRITTEN) -> Call:
+        """Appends each letter, and writes the shared keys and a receipt under the first one."""
+        return call("transact", begin, answer, items=[
+            *({"action": "append", "key": self.LOG, "value": value} for value in values),
+            {"action": "increment", "key": self.COUNT, "by": 1},
+            {"action": "put", "key": self.LAST, "value": values[0]},
+            {"action": "increment", "key": f"0/receipt/{values[0]}", "by": 1}])
+
+    def reader(self, op: str, begin: int, events: dict[int, str], **fields: Any) -> Call:
+        listed = [{"position": position, "value": value} for position, value in events.items()]
+        return call(op, begin, {"events" if op == "events" else "notes": listed}, key=self.LOG,
+                    **fields)
+
+    def trim(self, begin: int, through: int, answer: Json | None = None) -> Call:
+        return call("trim", begin, answer or {"deleted": through}, key=self.LOG, through=through)
+
+    def final(self, values: str, writes: str = "") -> Json:
+        """A dash is an absent event. `writes` are the applied calls of write(), in their order."""
+        events = {f"{self.LOG}/{position:020}": value for position, value in enumerate(values, 1)
+                  if value != "-"}
+        shared = {self.COUNT: str(len(writes)), self.LAST: writes[-1]} if writes else {}
+        receipts = {f"0/receipt/{name}": str(writes.count(name)) for name in writes}
+        return ({self.LOG: str(len(values))} if values else {}) | events | shared | receipts
+
+    def test_only_a_trim_explains_an_absent_event(self) -> None:
+        calls = [self.append(0, "a", 1), self.append(10, "b", 2), self.append(20, "c", 3)]
+        self.expect("", calls, self.final("abc"))
+        self.expect("gap", calls, self.final("-bc"))
+        self.expect("", [*calls, self.trim(30, 1)], self.final("-bc"))
+        self.expect("gap", [*calls, self.trim(30, 1)], self.final("--c"))
+        self.expect("gap", [*calls, self.trim(30, 1, REFUSED)], self.final("-bc"))
+        self.expect("", [*calls, self.trim(30, 2, UNKNOWN)], self.final("abc"))
+        self.expect("gap", [*calls, self.trim(30, 2, UNKNOWN)], self.final("a-c"))
+        self.expect("lost write", [*calls, self.trim(30, 2)], self.final("-bc"))
+
+    def test_no_position_is_left_out(self) -> None:
+        calls = [self.append(0, "a", 1), self.append(10, "c", 3)]
+        self.expect("gap", calls, self.final("a-c"))
+        self.expect("not linearizable", [*calls, self.trim(30, 2)], self.final("--c"))
+        self.expect("", [*calls, self.append(5, "b", UNKNOWN), self.trim(30, 2)], self.final("--c"))
+        self.expect("", [calls[0], self.append(5, "b", UNKNOWN), self.trim(30, 1)], self.final("-"))
+
+    def test_a_position_has_one_event(self) -> None:
+        first = self.append(0, "a", 1)
+        self.expect("wrong position", [first, self.append(0, "b", 1)], self.final("b"))
+        self.expect("wrong position", [first], self.final(""))
+        self.expect("wrong position", [first], self.final("ax"))
+        self.expect("wrong position", [self.append(0, "a", UNKNOWN), self.append(0, "b", UNKNOWN),
+                                       self.reader("follow", 10, {1: "b"})], self.final("a"))
+
+    def test_an_append_is_applied_at_most_once(self) -> None:
+        unknown = self.append(0, "a", UNKNOWN)
+        for kind, values in ("", ""), ("", "a"), ("applied twice", "aa"):
+            self.expect(kind, [unknown], self.final(values))
+        self.expect("late write", [self.append(0, "a", REFUSED)], self.final("a"))
+        self.expect("lost write", [self.write(0, "a")], {})
+        self.expect("applied twice", [self.write(0, "a")], self.final("a", writes="aa"))
+        self.expect("not linearizable", [unknown, self.trim(10, 2)], self.final("--"))
+
+    def test_events_exist_only_with_the_other_writes_of_their_transaction(self) -> None:
+        calls = [self.write(0, "ab", UNKNOWN)]
+        self.expect("", calls, self.final("ab", writes="a"))
+        self.expect("not atomic", calls, self.final("ab"))
+        self.expect("not atomic", calls, self.final("", writes="a"))
+        self.expect("not linearizable", calls, self.final("a", writes="a"))
+        told = self.write(0, "ab", WRITTEN | {"positions": [{"key": self.LOG, "position": 2}]})
+        self.expect("", [told], self.final("ab", writes="a"))
+
+    def test_events_have_the_order_of_real_time(self) -> None:
+        self.expect("", [self.append(0, "a", 2), self.append(3, "b", 1)], self.final("ba"))
+        self.expect("not linearizable", [self.append(0, "a", 2), self.append(10, "b", 1)],
+                    self.final("ba"))
+
+    def test_events_have_the_order_of_the_writes_of_a_key(self) -> None:
+        calls = [self.write(0, "a"), self.write(0, "b")]
+        self.expect("", calls, self.final("ba", writes="ba"))
+        self.expect("not linearizable", calls, self.final("ba", writes="ab"))
+
+    def test_the_event_of_a_scan_precedes_those_of_later_writes_of_its_range(self) -> None:
+        steps = [{"action": "scan"}, {"action": "append", "key": self.LOG, "value": "s"}]
+        calls = [self.write(0, "a"), call("function", 0, {"scans": [[]]}, steps=steps)]
+        self.expect("", calls, self.final("sa", writes="a"))
+        self.expect("not linearizable", calls, self.final("as", writes="a"))
+
+    def test_a_reader_that_has_an_event_finds_the_writes_of_its_transaction(self) -> None:
+        for op in ("events", "follow"):
+            for kind, begin, count in ("", 20, "1"), ("", 12, ""), ("not linearizable", 20, ""):
+                look = call("read", begin, {"entries": [{"value": count}]}, keys=[self.COUNT])
+                calls = [self.write(0, "a", UNKNOWN), self.reader(op, 10, {1: "a"}), look]
+                self.expect(kind, calls, self.final("a", writes="a"))
+
+    def test_a_reader_skips_no_event(self) -> None:
+        calls = [self.append(0, "a", 1), self.append(10, "b", 2), self.append(20, "c", 3)]
+        whole, rest = dict(enumerate("abc", 1)), {2: "b", 3: "c"}
+        for op in ("events", "follow"):
+            for kind, events in (("", whole), ("skipped event", {1: "a", 3: "c"}),
+                                 ("skipped event", rest), ("skipped event", rest | whole)):
+                self.expect(kind, [*calls, self.reader(op, 40, events)], self.final("abc"))
+            for kind, reader in (("", self.reader(op, 40, rest)),
+                                 ("skipped event", self.reader(op, 40, rest, after=0)),
+                                 ("skipped event", self.reader(op, 22, rest)),
+                                 ("lost write", self.reader(op, 40, whole))):
+                self.expect(kind, [*calls, self.trim(30, 1), reader], self.final("-bc"))
+
+    def test_a_reader_stops_only_at_its_limit_or_at_the_end(self) -> None:
+        calls = [self.append(0, "a", 1), self.append(10, "b", 2)]
+        for kind, reader in (("", self.reader("events", 12, {1: "a"})),
+                             ("", self.reader("events", 20, {1: "a"}, limit=1)),
+                             ("not linearizable", self.reader("events", 20, {1: "a"})),
+                             ("not linearizable", self.reader("events", 20, {}))):
+            self.expect(kind, [*calls, reader], self.final("ab"))
+
+    def test_history_is_lost_only_by_a_trim(self) -> None:
+        calls = [self.append(0, "a", 1), self.append(10, "b", 2), self.trim(20, 1)]
+        for kind, begin, position in ("", 30, 2), ("gap", 10, 2), ("gap", 30, 3), ("gap", 30, 1):
+            lost = REFUSED | {"reason": "HISTORY_LOST", "next_position": position}
+            self.expect(kind, [*calls, call("events", begin, lost, key=self.LOG, after=0)],
+                        self.final("-b"))
+
+    def test_no_fault_ends_a_follower_or_makes_a_request_bad(self) -> None:
+        self.expect("", [call("events", 0, {"kind": "timed_out"}, key=self.LOG)], {})
+        self.expect("broken call", [call("follow", 0, {"kind": "timed_out"}, key=self.LOG)], {})
+        self.expect("broken call", [self.append(0, "a", REFUSED | {"reason": "BAD_REQUEST"})], {})
+
+
 class VerdictTest(unittest.TestCase):
     def test_a_run_that_did_too_little_fails(self) -> None:
         judge = Judge()

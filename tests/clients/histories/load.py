@@ -69,6 +69,27 @@ class Turn:
         self._lasting[request.id] = call, request
         return call, request.id
 
+    def start(self, op: str, **fields: Any) -> int:
+        call = Call(self._workload, self._client.name, op, fields, now(), now(), {"notes": []})
+        request = self._send(op, fields)
+        self._lasting[request.id] = call, request
+        return request.id
+
+    def look(self, request_id: int, seconds: float) -> bool:
+        call, request = self._lasting[request_id]
+        known = len(call.answer["notes"])
+        with contextlib.suppress(Failure):
+            request.await_notes("news", lambda notes: len(notes) > known, seconds)
+        return self._record_news(request_id)
+
+    def await_note(self, request_id: int, holds: Callable[[Json], bool]) -> None:
+        request, hang = self._lasting[request_id][1], None
+        try:
+            request.await_notes("the awaited note", lambda notes: any(map(holds, notes)))
+        except Failure as failure:
+            hang = {"kind": "hang", "message": str(failure)}
+        self._record_news(request_id, hang)
+
     def end(self, request_id: int) -> Json:
         self._client.send("cancel", target=request_id).ok()
         return self._lasting.pop(request_id)[1].answer()
@@ -86,10 +107,26 @@ class Turn:
         self._client.close()
         self._client = shared
 
+    def _send(self, op: str, fields: Json) -> Request:
+        return self._client.send(op, f"{self.round}/{self._workload}/", **fields)
+
+    def _record_news(self, request_id: int, error: Json | None = None) -> bool:
+        known, request = self._lasting[request_id]
+        if request.is_answered():
+            error = request.answer().get("error", {"kind": "fault", "message": "it has ended"})
+        answer = {"notes": list(request.notes)}
+        if (answer, error) == (known.ok, known.error):
+            return False
+        call = dataclasses.replace(known, end=now(), ok=answer, error=error)
+        self._lasting[request_id] = call, request
+        self._history.add(self.round, call)
+        self.calls.append(call)
+        return True
+
     def _record(self, op: str, fields: Json,
                 wait: Callable[[Request], Json]) -> tuple[Call, Request]:
         begin = now()
-        request = self._client.send(op, f"{self.round}/{self._workload}/", **fields)
+        request = self._send(op, fields)
         try:
             message = wait(request)
         except Failure as failure:

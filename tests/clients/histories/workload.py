@@ -27,8 +27,20 @@ class Caller(Protocol):
         Returns the call and the request's id. If no such note comes, the call has the real answer.
         """
 
+    def start(self, op: str, **fields: Any) -> int:
+        """Like begin(), but waits for nothing and records nothing. Returns the request's id."""
+
+    def look(self, request_id: int, seconds: float) -> bool:
+        """Waits so long for news of a request that start() has made, and says whether any came.
+
+        If so, it records the request as it is now, with all its `notes` and its error.
+        """
+
+    def await_note(self, request_id: int, holds: Callable[[Json], bool]) -> None:
+        """Like look(), but waits for such a note or an error. If neither comes, the call hangs."""
+
     def end(self, request_id: int) -> Json:
-        """Cancels a request that begin() has made, and returns its last message."""
+        """Cancels a request that begin() or start() has made, and returns its last message."""
 
     def end_with_notes(self, request_id: int) -> None:
         """Like end(), and records the whole request once more, with its `notes` as the answer."""
@@ -37,7 +49,7 @@ class Caller(Protocol):
         """Within this block, calls use a new client, which is closed at its end."""
 
 
-WRITES = ("put", "delete", "increment", "batch", "transact", "transfer", "function")
+WRITES = ("put", "delete", "increment", "batch", "transact", "transfer", "function", "append")
 
 
 class Workload(NamedTuple):
