@@ -9,8 +9,8 @@ kvd_module(server/daemon EXCEPTIONS
           process/service_manager.cc process/stack.cc process/timeout_extender.cc
           process/started_by.cc process/watchdog.cc
           recover/readable_copy.cc recover/recover.cc recover/recover_report.cc recover/survivor.cc
-          setup/access.cc setup/certificates.cc setup/dev.cc setup/effective_access.cc
-          setup/memory_fit.cc
+          setup/access.cc setup/certificates.cc setup/dev.cc setup/dev_ports.cc
+          setup/effective_access.cc setup/memory_fit.cc
           setup/module_options.cc setup/ports.cc setup/reach.cc setup/rights.cc setup/setup.cc
           setup/thread_counts.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::resp kvd::rpc

@@ -22,6 +22,7 @@
 #include "common/text.h"
 #include "common/unicode/width.h"
 #include "server/daemon/process/pid_file.h"
+#include "server/daemon/setup/dev_ports.h"
 #include "server/daemon/setup/setup.h"
 #include "server/observability/line_writer.h"
 #include "server/storage/files.h"
@@ -88,7 +89,7 @@ OrFailure<Service> WithFiles(Service service, const std::string& name) {
 OrFailure<Service> ServiceOf(const NodeCommandLine& line) {
   if (line.action == NodeCommandLine::Action::kDev) {
     return WithFiles({.title = Plural(static_cast<uint64_t>(line.dev_nodes), "node"),
-                      .address = DevAddresses(line).front(),
+                      .address = line.dev_ports.front().client.ToString(),
                       .data = "temporary, until it stops",
                       .pid_file = line.pid_file.value_or(""),
                       .log_file = line.log_file.value_or("")},
@@ -105,7 +106,8 @@ OrFailure<Service> ServiceOf(const NodeCommandLine& line) {
                    setup.node.name);
 }
 
-std::string Welcome(const Service& service, pid_t pid, const std::string& notes) {
+std::string Welcome(const Service& service, pid_t pid, const std::string& notes,
+                    std::string_view other_way_to_stop) {
   const std::string& address = service.address;
   const bool is_default = address == fmt::format("127.0.0.1:{}", kFirstDevPort);
   return fmt::format(
@@ -114,10 +116,20 @@ std::string Welcome(const Service& service, pid_t pid, const std::string& notes)
       "  data  {}\n"
       "  log   {}\n"
       "  pid   {}\n"
-      "  stop  kill {}, or the same command with --stop\n",
+      "  stop  kill {}, or {}\n",
       service.title, address, Fold(notes, 80), is_default ? "" : "-e " + address + " ",
       service.has_tls ? "--cacert CA --cert CERT --key KEY " : "", service.data, service.log_file,
-      service.pid_file, pid);
+      service.pid_file, pid, other_way_to_stop);
+}
+
+// With port 0, the same command would name other ports, and so another pid file.
+Ended WelcomeOnFreePorts(const NodeCommandLine& line, const Service& service, pid_t pid) {
+  const std::string redis = DescribeDevRedis(line);
+  const std::string stop = line.pid_file
+                               ? "the same command with --stop"
+                               : fmt::format("kvd --dev --listen {} --stop", service.address);
+  return {.out = DevEndpoints(line) + "\n",
+          .error = Welcome(service, pid, redis.empty() ? "" : "  " + redis, stop)};
 }
 
 // Closes inherited files, so that a caller that reads a pipe to EOF, like $(...), does not hang.
@@ -185,7 +197,9 @@ OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
   close(serving[1]);
   std::array<char, PIPE_BUF + 1> notes{};
   if (TEMP_FAILURE_RETRY(read(serving[0], notes.data(), PIPE_BUF)) > 0) {
-    return Ended{.out = Welcome(service, pid, notes.data()), .error = service.warnings};
+    if (line.is_dev_on_free_ports()) return WelcomeOnFreePorts(line, service, pid);
+    return Ended{.out = Welcome(service, pid, notes.data(), "the same command with --stop"),
+                 .error = service.warnings};
   }
   int status = 0;
   waitpid(pid, &status, 0);

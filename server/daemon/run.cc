@@ -30,6 +30,7 @@
 #include "server/daemon/process/service_manager.h"
 #include "server/daemon/recover/recover.h"
 #include "server/daemon/setup/dev.h"
+#include "server/daemon/setup/dev_ports.h"
 #include "server/daemon/setup/setup.h"
 #include "server/daemon/stop.h"
 #include "server/observability/http_server.h"
@@ -244,7 +245,11 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
   if (started) {
     const std::string awaited = [&] {
       const StopsWhileStarting stops(**logger);
-      return instance.AwaitService(StartTimeoutFor(line, setup));
+      std::string missing;
+      do {  // The nodes of --dev lack nothing but time, and their start promises that they serve.
+        missing = instance.AwaitService(StartTimeoutFor(line, setup));
+      } while (line.starts_with_all && !missing.empty());
+      return missing;
     }();
     started((instance.has_founded() ? fmt::format("  it has founded the new, empty cluster {}\n",
                                                   setup.file.cluster.name)
@@ -304,6 +309,18 @@ int RunAsTold(const NodeCommandLine& line, const OnStarted& started) {
                                                       : Run(line, started);
 }
 
+int StartOrStop(const NodeCommandLine& line) {
+  if (line.stops) return Report(StopNode(line));
+  if (line.in_background) return Report(StartInBackground(line, RunAsTold));
+  return RunAsTold(line, /*started=*/{});
+}
+
+int StartOrStopDev(const NodeCommandLine& line) {
+  const auto with_ports = WithDevPorts(line);
+  if (const auto* failure = std::get_if<ExitError>(&with_ports)) return Report(*failure);
+  return StartOrStop(std::get<NodeCommandLine>(with_ports));
+}
+
 // Old data is only a warning, because the service also makes this check to reload an older release.
 Ended CheckConfigAndData(const NodeCommandLine& line) {
   Ended ended = CheckConfig(line);
@@ -353,10 +370,9 @@ int Main(int argc, const char* const* argv) {
     case NodeCommandLine::Action::kPrintSample:
       return Report(PrintConfig(line));
     case NodeCommandLine::Action::kDev:
+      return StartOrStopDev(line);
     case NodeCommandLine::Action::kRun:
-      if (line.stops) return Report(StopNode(line));
-      if (line.in_background) return Report(StartInBackground(line, RunAsTold));
-      return RunAsTold(line, /*started=*/{});
+      return StartOrStop(line);
   }
   return kInternal;
 }

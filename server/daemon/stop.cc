@@ -15,7 +15,6 @@
 #include "server/daemon/data/data_claim.h"
 #include "server/daemon/process/lock_holder.h"
 #include "server/daemon/process/pid_file.h"
-#include "server/daemon/setup/dev.h"
 #include "server/daemon/setup/ports.h"
 #include "server/daemon/setup/setup.h"
 #include "server/storage/data_dir.h"
@@ -153,8 +152,7 @@ OrFailure<Ended> StopByBoth(const NodeCommandLine& line, const std::string& pid_
 OrFailure<Ended> StopDev(const NodeCommandLine& line) {
   KVD_ASSIGN_OR_FAIL(const std::string pid_file, PidFileOf(line));
   if (auto stopped = StopByPidFile(pid_file)) return *stopped;
-  return ConfirmAbsence("no process has the pid file " + pid_file,
-                        *config::HostPort::Parse(DevAddresses(line).front()),
+  return ConfirmAbsence("no process has the pid file " + pid_file, line.dev_ports.front().client,
                         "if that is kvd --dev, give the --pid-file of its start, or kill it");
 }
 

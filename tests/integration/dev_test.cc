@@ -1,5 +1,5 @@
 // kvd --dev: a cluster to try things on, gone without a trace when it is stopped. It listens on
-// fixed ports, by default from 7400; the tests move them.
+// fixed ports, by default from 7400, which the tests move, or on ports that the kernel chooses.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -47,8 +47,48 @@ TEST_P(DevTest, ServesUntilInterruptedAndLeavesNothingBehind) {
   EXPECT_TRUE(std::filesystem::is_empty(tmp.path()));
 }
 
+TEST_P(DevTest, OnPortZeroItPrintsOnlyItsAddressesAndServesAtOnce) {
+  const TempFolder tmp;
+  Process dev({.command = {KvdBinary(), "--dev", "--nodes", std::to_string(GetParam()), "--listen",
+                           "127.0.0.1:0", "--resp-listen", "127.0.0.1:0"},
+               .environment = {"TMPDIR=" + tmp.path().string()}});
+  ASSERT_TRUE(Eventually([&] { return dev.out().ends_with('\n'); })) << dev.err();
+  const std::string line = dev.out();
+  const std::string addresses =
+      "127.0.0.1:[0-9]+(,127.0.0.1:[0-9]+){" + std::to_string(GetParam() - 1) + "}\n";
+  ASSERT_THAT(line, ::testing::MatchesRegex(addresses));
+  EXPECT_THAT(dev.err(), ::testing::ContainsRegex("redis " + addresses));
+  const Finished put =
+      RunToEnd(KvctlCommand({"-e", line.substr(0, line.size() - 1), "put", "key", "value"}));
+  EXPECT_EQ(put.code, 0) << put;
+
+  dev.Signal(SIGTERM);
+  EXPECT_EQ(dev.Wait(kTimeout), 0) << dev.err();
+  EXPECT_EQ(dev.out(), line);
+  EXPECT_TRUE(std::filesystem::is_empty(tmp.path()));
+}
+
 INSTANTIATE_TEST_SUITE_P(Nodes, DevTest, ::testing::Values(1, 3),
                          [](const auto& nodes) { return std::to_string(nodes.param); });
+
+TEST(DevTest, OnPortZeroSeveralRunInTheBackgroundAndEachIsStoppedByItsAddress) {
+  const TempFolder tmp;
+  const TempFolder home;
+  const auto dev = [&](const std::string& address, const std::string& option) {
+    return RunToEnd({.command = {KvdBinary(), "--dev", "--listen", address, option},
+                     .environment = {"TMPDIR=" + tmp.path().string(),
+                                     "XDG_STATE_HOME=" + home.path().string()}});
+  };
+  for (const Finished& started :
+       {dev("127.0.0.1:0", "--background"), dev("127.0.0.1:0", "--background")}) {
+    EXPECT_THAT(started.out, ::testing::MatchesRegex("127.0.0.1:[0-9]+\n")) << started;
+    const std::string address = started.out.substr(0, started.out.find('\n'));
+    EXPECT_THAT(started.err, HasSubstr("kvd --dev --listen " + address + " --stop"));
+    EXPECT_EQ(RunToEnd(KvctlCommand({"-e", address, "put", "key", "v", "--if-absent"})).code, 0);
+    EXPECT_THAT(dev(address, "--stop").out, HasSubstr("has stopped"));
+  }
+  EXPECT_TRUE(std::filesystem::is_empty(tmp.path()));
+}
 
 TEST(DevTest, APausedNodeDoesNotEndTheOthers) {
   const PortBlock ports(3);

@@ -2,7 +2,6 @@
 
 import fcntl
 import os
-import random
 import re
 import signal
 import subprocess
@@ -158,15 +157,11 @@ class BackgroundTest(HomeTest):
         self.assertEqual((self.home / "cluster.yaml").read_text(), before)
 
     def test_dev_leaves_nothing_but_its_log(self):
-        ports = random.Random(os.getpid())
-        while True:  # --dev takes no port 0.
-            address = f"127.0.0.1:{ports.randrange(10000, 30000)}"
-            started = self.sh(f"kvd --dev --nodes 2 --listen {address} --background")
-            if started.returncode != 69:
-                break
+        started = self.sh("kvd --dev --nodes 2 --listen 127.0.0.1:0 --background")
+        address = started.stdout.split(",")[0]
         self.addCleanup(self.sh, f"kvd --dev --listen {address} --stop")
         self.out(f"kvctl -e {address} -t 1m put foo bar")  # It is founded.
-        os.kill(int(re.search(r"kill (\d+)", started.stdout)[1]), signal.SIGTERM)
+        os.kill(int(re.search(r"kill (\d+)", started.stderr)[1]), signal.SIGTERM)
         self.eventually(lambda: not self.pid_files())
         self.assertEqual(list(self.home.glob("kvd-dev-*")), [])
 

@@ -32,7 +32,7 @@ std::string DaemonPage(std::string_view date) {
                    .text = "a node of a distributed key-value store"});
   page.Section("SYNOPSIS");
   page.Typed("kvd [--config FILE] [--node NAME] [--background | --stop] [OPTIONS]");
-  page.Typed("kvd --dev [--nodes N] [--background | --stop]");
+  page.Typed("kvd --dev [--nodes N] [--listen ADDR] [--background | --stop]");
   page.Typed("kvd recover --data-dir DIR ... [--accept-data-loss]");
   page.Section("DESCRIPTION");
   page.Text(
@@ -72,6 +72,9 @@ std::string DaemonPage(std::string_view date) {
   page.Text(
       "One node to try, without a file:\n"
       "  kvd --dev\n"
+      "\n"
+      "For tests, on free ports. It prints its address when it serves:\n"
+      "  kvd --dev --listen 127.0.0.1:0\n"
       "\n"
       "Is the file right, also for this node?\n"
       "  kvd --config cluster.yaml --node n1 --check-config");

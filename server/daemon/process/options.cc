@@ -33,6 +33,8 @@ To begin:
                                             with /etc/kvd/cluster.yaml)";
 
 constexpr std::string_view kFooter = R"(More examples:
+  kvd --dev --listen 127.0.0.1:0            for tests: take free ports, and
+                                            print the address when it serves
   kvd -c cluster.yaml --check-config        is the file right?
   kvd -c new.yaml --check-access client/billing
                                             what would its rules allow?
@@ -264,11 +266,17 @@ std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandL
   const auto& listen = line.overrides.listen;
   if (!listen) return std::nullopt;
   const int last = listen->port + (line.dev_nodes - 1) * kDevPortStep + config::kPeerPortOffset;
-  if (listen->host == "127.0.0.1" && listen->port != 0 && last <= 65535) return std::nullopt;
-  return fmt::format(
-      "--dev listens on 127.0.0.1 only, each node on two ports, {} apart; {} {} cannot be the "
-      "first",
-      kDevPortStep, texts.listen.source, listen->ToString());
+  if (listen->host != "127.0.0.1" || last > 65535) {
+    return fmt::format(
+        "--dev listens on 127.0.0.1 only, each node on two ports, {} apart; {} {} cannot be the "
+        "first",
+        kDevPortStep, texts.listen.source, listen->ToString());
+  }
+  if (line.stops && listen->port == 0 && !line.pid_file) {
+    return "port 0 does not tell --stop which cluster to stop; give --listen the first address "
+           "that the start has printed";
+  }
+  return std::nullopt;
 }
 
 // Reads --pid-file and --log-file, and checks --background and --stop. Returns the first error, if

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -23,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/daemon/setup/dev_ports.h"
 #include "server/observability/line_writer.h"
 
 namespace kvd::daemon {
@@ -49,27 +49,30 @@ void IgnorePausedChildren() {
   sigaction(SIGCHLD, &action, nullptr);
 }
 
-void WriteClusterFile(const std::filesystem::path& dir, const std::vector<std::string>& addresses) {
+void WriteClusterFile(const std::filesystem::path& dir, const std::vector<DevPorts>& nodes) {
   std::ofstream file(dir / "cluster.yaml");
   file << "version: 1\ncluster: { name: dev }\nnodes:\n";
-  for (size_t i = 0; i < addresses.size(); ++i) {
-    file << fmt::format("  - {{ name: n{}, address: \"{}\" }}\n", i + 1, addresses[i]);
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    file << fmt::format("  - {{ name: n{}, address: \"{}\", peer_address: \"{}\" }}\n", i + 1,
+                        nodes[i].client.ToString(), nodes[i].peer.ToString());
   }
   file << fmt::format("defaults: {{ data_dir: \"{}/${{node}}\", http_listen: \"\" }}\n",
                       dir.string());
   file << "timeouts: { drain_delay: 0s }\n";
 }
 
-void Explain(const std::filesystem::path& dir, const std::vector<std::string>& addresses) {
-  const size_t nodes = addresses.size();
-  const std::string endpoints = fmt::format("{}", fmt::join(addresses, ","));
+void Explain(const std::filesystem::path& dir, const NodeCommandLine& line) {
+  const int nodes = line.dev_nodes;
+  const std::string endpoints = DevEndpoints(line);
   std::string text = fmt::format("kvd: {} on {}, data in {} until you stop it (Ctrl-C)\n",
                                  nodes == 1 ? "one node" : fmt::format("{} nodes", nodes),
                                  endpoints, dir.string());
-  const bool usual = addresses.front() == fmt::format("127.0.0.1:{}", kFirstDevPort);
+  const bool usual = line.dev_ports.front().client.port == kFirstDevPort;
   text += fmt::format("try: {}kvctl put greeting hello && kvctl get greeting && kvctl status\n",
                       usual ? "" : fmt::format("export KVCTL_ENDPOINTS={} && ", endpoints));
-  observability::Tell(STDOUT_FILENO, text);
+  if (!line.is_dev_on_free_ports()) return observability::Tell(STDOUT_FILENO, text);
+  observability::Tell(STDERR_FILENO, text + DescribeDevRedis(line));
+  observability::Tell(STDOUT_FILENO, endpoints + "\n");
 }
 
 std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
@@ -91,17 +94,13 @@ std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
 // Starts one child process per node, until one fails to start. Returns those that started.
 std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, RunNode run) {
   std::vector<Node> nodes;
-  for (int i = 0; i < line.dev_nodes; ++i) {
+  for (size_t i = 0; i < line.dev_ports.size(); ++i) {
     NodeCommandLine node = line;
     node.action = NodeCommandLine::Action::kRun;
     node.starts_with_all = true;
     node.config_path = dir + "/cluster.yaml";
     node.node_flag = fmt::format("n{}", i + 1);
-    auto resp = line.overrides.resp_listen;
-    if (resp && resp->at && resp->at->port != 0) {
-      resp->at->port = static_cast<uint16_t>(resp->at->port + i * kDevPortStep);
-    }
-    node.overrides = {.resp_listen = resp,
+    node.overrides = {.resp_listen = config::RespListen{line.dev_ports[i].resp},
                       .log_level = line.overrides.log_level,
                       .log_format = line.overrides.log_format};
     const auto started = Spawn(node, run);
@@ -131,18 +130,23 @@ bool AwaitServing(const std::vector<Node>& nodes) {
 }
 
 // Waits until a child exits or a signal arrives, then stops all nodes. Returns the exit code.
-int Watch(const std::vector<Node>& nodes, bool in_background) {
+int Watch(const std::vector<Node>& nodes, const NodeCommandLine& line) {
   const sigset_t signals = WatchedSignals();
   int signal = 0;
   // Ignore SIGHUP in the background: there is no terminal to hang up, and no file to reload.
-  while (sigwait(&signals, &signal) == 0 && signal == SIGHUP && in_background) continue;
-  for (const Node& node : nodes) kill(node.pid, SIGTERM);
+  while (sigwait(&signals, &signal) == 0 && signal == SIGHUP && line.in_background) continue;
+  // A test that has ended must not wait for nodes that drain its idle connections, or flush data
+  // that is about to be deleted.
+  const bool kills = line.is_dev_on_free_ports() && signal != SIGCHLD;
+  for (const Node& node : nodes) kill(node.pid, kills ? SIGKILL : SIGTERM);
   int code = kOk;
   for (const Node& node : nodes) {
     int status = 0;
     waitpid(node.pid, &status, 0);
     if (WIFEXITED(status) && WEXITSTATUS(status) != 0) code = WEXITSTATUS(status);
-    if (WIFSIGNALED(status)) code = 128 + WTERMSIG(status);
+    if (WIFSIGNALED(status) && !(kills && WTERMSIG(status) == SIGKILL)) {
+      code = 128 + WTERMSIG(status);
+    }
     close(node.serving);
   }
   return code;
@@ -150,34 +154,26 @@ int Watch(const std::vector<Node>& nodes, bool in_background) {
 
 }  // namespace
 
-std::vector<std::string> DevAddresses(const NodeCommandLine& line) {
-  const int first = line.overrides.listen ? line.overrides.listen->port : kFirstDevPort;
-  std::vector<std::string> addresses;
-  for (int i = 0; i < line.dev_nodes; ++i) {
-    addresses.push_back(fmt::format("127.0.0.1:{}", first + i * kDevPortStep));
-  }
-  return addresses;
-}
-
 int RunDev(const NodeCommandLine& line, RunNode run, const OnStarted& started) {
+  // No signal may end this process between the creation of the folder and its removal.
+  IgnorePausedChildren();
+  const sigset_t watched = WatchedSignals();
+  sigprocmask(SIG_BLOCK, &watched, nullptr);
+  std::signal(SIGPIPE, SIG_IGN);
   std::error_code error;
   std::string dir = (std::filesystem::temp_directory_path(error) / "kvd-dev-XXXXXX").string();
   if (error || mkdtemp(dir.data()) == nullptr) {
     fmt::print(stderr, "kvd: cannot create {}: is TMPDIR writable?\n", dir);
     return kCannotCreate;
   }
-  const std::vector<std::string> addresses = DevAddresses(line);
-  WriteClusterFile(dir, addresses);
-  IgnorePausedChildren();
-  const sigset_t watched = WatchedSignals();
-  sigprocmask(SIG_BLOCK, &watched, nullptr);
+  WriteClusterFile(dir, line.dev_ports);
   const std::vector<Node> nodes = SpawnAll(line, dir, run);
   const bool complete = std::cmp_equal(nodes.size(), line.dev_nodes);
   if (complete && AwaitServing(nodes)) {
-    if (!line.in_background) Explain(dir, addresses);
+    if (!line.in_background) Explain(dir, line);
     if (started) started("");
   }
-  const int code = Watch(nodes, line.in_background);
+  const int code = Watch(nodes, line);
   std::filesystem::remove_all(dir, error);
   return complete ? code : std::max<int>(code, kInternal);
 }

@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <string>
-#include <vector>
 
 #include "server/daemon/process/options.h"
 
@@ -17,12 +16,9 @@ using OnStarted = std::function<void(const std::string& notes)>;
 // Runs one node until it is stopped, and returns its exit code. `started` may be empty.
 using RunNode = int (*)(const NodeCommandLine& line, const OnStarted& started);
 
-// Returns the client address of each node. --listen sets the first port.
-[[nodiscard]] std::vector<std::string> DevAddresses(const NodeCommandLine& line);
-
 // Runs each node in its own process until interrupted, and returns the exit code. Once all nodes
 // serve, calls `started` and, in the foreground, prints how to connect.
-// REQUIRES: no thread was started.
+// REQUIRES: `line` comes from WithDevPorts(), and no thread was started.
 [[nodiscard]] int RunDev(const NodeCommandLine& line, RunNode run, const OnStarted& started);
 
 }  // namespace kvd::daemon

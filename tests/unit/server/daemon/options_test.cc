@@ -173,11 +173,18 @@ TEST_F(OptionsTest, DevWinsOverTheEnvironment) {
 
 TEST_F(OptionsTest, DevListensOnLoopbackOnPortsThatExist) {
   EXPECT_EQ(Accepted({"--dev", "--listen", "127.0.0.1:8000"}).action, Action::kDev);
-  for (const char* address : {"0.0.0.0:7400", "127.0.0.1:0", "127.0.0.1:65535"}) {
+  for (const char* address : {"0.0.0.0:7400", "0.0.0.0:0", "127.0.0.1:65535"}) {
     EXPECT_THAT(Refused({"--dev", "--listen", address}), HasSubstr(address));
   }
   EXPECT_THAT(Refused({"--dev", "--nodes", "3", "--listen", "127.0.0.1:65520"}),
               HasSubstr("65520"));
+}
+
+TEST_F(OptionsTest, DevTakesPortZeroButCannotBeStoppedByIt) {
+  EXPECT_TRUE(Accepted({"--dev", "--listen", "127.0.0.1:0"}).is_dev_on_free_ports());
+  EXPECT_FALSE(Accepted({"--dev"}).is_dev_on_free_ports());
+  EXPECT_THAT(Refused({"--dev", "--listen", "127.0.0.1:0", "--stop"}), HasSubstr("first address"));
+  EXPECT_TRUE(Accepted({"--dev", "--listen", "127.0.0.1:0", "--stop", "--pid-file", "p"}).stops);
 }
 
 TEST_F(OptionsTest, MistakesAreNamedInOneLine) {
