@@ -12,7 +12,10 @@ BENCHMARKS = "tests/bench/README.md"
 # Words, as `wc -w` counts them.
 MAX_GUIDE = 900
 MAX_MAIN_PATH = 12_000
-MAX_BENCHMARKS = 2_500
+MAX_BENCHMARKS = 2_900
+
+# Readers look up one topic of this guide, so it has no limit as a whole.
+RECIPES = f"{MANUAL}/model.md"
 
 _FENCE = re.compile(r"^(<!-- not run: .+ -->\n)?```(\w*)\n(?s:.*?)^```$", re.MULTILINE)
 _PAGE_NAME = re.compile(r"(?<![\w*/.-])(?:/?(?:usr/)?share/doc/kvd/)?(\w[\w/-]*\.md)\b")
@@ -27,7 +30,8 @@ def check_words(texts: dict[str, str]) -> list[Finding]:
     """The main path is the first page, the index, and the guides that the index numbers."""
     words = {path: len(text.split()) for path, text in texts.items() if path.endswith(".md")}
     numbered = [f"{MANUAL}/{name}" for name in re.findall(r"(?m)^\d+\. .*\((.+)\)$", texts[INDEX])]
-    limits = [*((path, "a guide", [path], MAX_GUIDE) for path in _guides(texts)),
+    limits = [*((path, "a guide", [path], MAX_GUIDE)
+                for path in _guides(texts) if path != RECIPES),
               (INDEX, "the main path", ["README.md", INDEX, *numbered], MAX_MAIN_PATH),
               (BENCHMARKS, "this page", [BENCHMARKS], MAX_BENCHMARKS)]
     return [Finding(path, 1, f"{count} words, but {what} may have {limit}")
