@@ -11,6 +11,7 @@ import signal
 import sys
 import tempfile
 import textwrap
+import threading
 import time
 from pathlib import Path
 
@@ -30,16 +31,19 @@ class Suite:
         self._folder = folder
         self._nodes = Nodes(folder, ("n1", "n2", "n3"))
         self._hangs = dict.fromkeys(names, 0)
-        self._drivers: dict[str, Driver] = {}
+        self._drivers: dict[tuple[str, bool], Driver] = {}  # By name and `in_background`.
 
     def run(self, scenarios: list[Scenario]) -> None:
         try:
             for name in self._hangs:
-                self._driver(name)
+                self._driver(name, in_background=False)
             self._nodes.found()
-            for number, scenario in enumerate(scenarios):
-                self._play(scenario, number)
-            for name, driver in self._drivers.items():
+            background = threading.Thread(target=self._play_background, args=[scenarios],
+                                          daemon=True)
+            background.start()
+            self._play_all(scenarios, in_background=False)
+            background.join()
+            for (name, _), driver in self._drivers.items():
                 try:
                     driver.finish()
                 except Failure as failure:
@@ -48,18 +52,30 @@ class Suite:
             self._nodes.cluster.show_logs()
             raise
         finally:
-            for driver in self._drivers.values():
+            for driver in list(self._drivers.values()):
                 driver.end()
             self._nodes.cluster.end()
 
-    def _driver(self, name: str) -> Driver:
-        if name not in self._drivers:  # A client that ignores its arguments stays in this cluster.
+    def _driver(self, name: str, in_background: bool) -> Driver:
+        key = name, in_background
+        if key not in self._drivers:  # A client that ignores its arguments stays in this cluster.
             endpoints = ",".join(self._nodes.endpoints())
-            self._drivers[name] = Driver(DRIVERS[name], {"KVCTL_ENDPOINTS": endpoints})
-        return self._drivers[name]
+            self._drivers[key] = Driver(DRIVERS[name], {"KVCTL_ENDPOINTS": endpoints})
+        return self._drivers[key]
+
+    def _play_all(self, scenarios: list[Scenario], in_background: bool) -> None:
+        for number, scenario in enumerate(scenarios):
+            if scenario.in_background == in_background:
+                self._play(scenario, number)
+
+    def _play_background(self, scenarios: list[Scenario]) -> None:
+        try:
+            self._play_all(scenarios, in_background=True)
+        except Exception as failure:
+            self.failed.append(f"the background cannot go on:\n{describe(failure)}")
 
     def _play(self, scenario: Scenario, number: int) -> None:
-        players = [Player(name, f"{name}/{number}/", self._driver(name))
+        players = [Player(name, f"{name}/{number}/", self._driver(name, scenario.in_background))
                    for name, hangs in self._hangs.items()
                    if name not in scenario.without and hangs < MOST_HANGS]
         if not players:
@@ -70,7 +86,8 @@ class Suite:
         try:
             with stage.cleanup:
                 scenario.play(stage)
-            self._nodes.heal()
+            if not scenario.in_background:
+                self._nodes.heal()
             stage.each(Player.leave)
         finally:
             for player in players:
@@ -81,7 +98,7 @@ class Suite:
     def _conclude(self, player: Player, scenario: Scenario) -> None:
         """A driver that has failed is replaced, because its state is not known."""
         if player.failure:
-            player.programs.append(self._drivers.pop(player.name))
+            player.programs.append(self._drivers.pop((player.name, scenario.in_background)))
         stderr = [program.end(player.is_hung) for program in player.programs]
         if player.failure:
             self._hangs[player.name] += player.is_hung

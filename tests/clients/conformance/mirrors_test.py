@@ -83,7 +83,7 @@ def a_mirror_keeps_live_members_through_an_outage_and_drops_dead_ones(stage: Sta
         me.cancel(members).ok()
 
 
-@scenario()
+@scenario(in_background=True)
 def a_mirror_waits_only_for_keys_that_may_have_expired_in_an_outage(stage: Stage) -> None:
     """The prefixes are scripts of mock_outages.py. Each has a client of the same name."""
     address = start_mock(stage, "outages")

@@ -178,14 +178,20 @@ class Scenario:
     name: str
     play: Callable[[Stage], None]
     without: tuple[str, ...]
+    in_background: bool = False
 
 
 SCENARIOS: list[Scenario] = []
 
 
-def scenario(without: tuple[str, ...] = ()) -> Callable[[Callable[[Stage], None]], None]:
-    """Registers a scenario. `without`: the drivers whose clients cannot express it."""
-    return lambda play: SCENARIOS.append(Scenario(play.__name__, play, without))
+def scenario(without: tuple[str, ...] = (),
+             in_background: bool = False) -> Callable[[Callable[[Stage], None]], None]:
+    """Registers a scenario. `without`: the drivers whose clients cannot express it.
+
+    A scenario that mostly waits, and does not use `stage.nodes`, may run `in_background`. It is
+    then played beside the others, by a second process of each driver.
+    """
+    return lambda play: SCENARIOS.append(Scenario(play.__name__, play, without, in_background))
 
 
 def step(without: tuple[str, ...] = ()) -> Callable[[Callable[[Player], None]], None]:

@@ -248,7 +248,7 @@ def a_lost_snapshot_restarts_a_read_only_before_its_first_entry(stage: Stage) ->
         me.send("scan", prefix="doomed-2/", timeout_ms=1000).error("refused", "timed_out")
 
 
-@scenario()
+@scenario(in_background=True)
 def a_slow_scan_and_an_open_snapshot_are_renewed(stage: Stage) -> None:
     open_mock(stage)
 
