@@ -159,11 +159,12 @@ def an_append_whose_answer_is_lost_counts_once(stage: Stage) -> None:
     stage.open()
     stage.each(lambda me: [me.ok(**call) for call in (*calls.values(), *repeated)])
     stage.nodes.lose(ANSWERS)
-    patient = stage.each(lambda me: [me.send(**call) for call in calls.values()])
+    patient: dict[Player, list[Request]] = {}
 
     @stage.each
     def ids(me: Player) -> list[str]:
         hasty = [me.send(timeout_ms=1500, **call) for call in repeated]
+        patient[me] = [me.send(**call) for call in calls.values()]
         eventually("an append is applied",
                    lambda: stage.nodes.value_of(me.space + "{t}lone") != "1")
         return [id_of(request.error("unknown")) for request in hasty]

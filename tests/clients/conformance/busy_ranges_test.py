@@ -4,6 +4,7 @@ ranges_test.py has sixteen real callers at one range.
 """
 
 import itertools
+import time
 
 from appends_test import get
 from connections_test import start_mock
@@ -12,19 +13,26 @@ from expect import expect, expect_equal
 from operations_test import put
 from ranges_test import scan
 from stage import Player, Stage, scenario
+from transactions_test import runs_of
+
+RESERVATION = 0.2  # Seconds that a reservation lasts at least.
 
 
 @scenario()
 def a_function_over_a_range_commits_beside_steady_plain_writers_of_it(stage: Stage) -> None:
     stage.open()
-    writers = stage.repeat(lambda me: me.ok("increments", key="r/n", times=4), threads=2)
+    writers = stage.repeat(lambda me: me.ok("increment", key="r/n", by=1), threads=5)
 
     @stage.each
     def _(me: Player) -> None:
         for steps in ([scan("r/"), put("out", "")], [scan("r/"), put("r/own", "")], [scan("r/")]):
-            me.ok("function", steps=steps)
+            started, request = time.monotonic(), me.send("function", steps=steps)
+            request.ok()
+            # The third run excludes the writers. On a busy machine its reservation may lapse.
+            lapses = int((time.monotonic() - started) / RESERVATION)
+            expect(len(runs_of(request)) <= 4 + lapses, f"at most {4 + lapses} runs", request.notes)
         writers[me].await_progress()
-        writes_done = sum(len(answer["sums"]) for answer in writers[me].finish())
+        writes_done = len(writers[me].finish())
         expect_equal(me.value_of("r/n"), str(writes_done))
 
 

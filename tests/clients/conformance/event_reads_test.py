@@ -45,7 +45,7 @@ def a_reader_goes_through_pages_of_many_and_of_large_events(stage: Stage) -> Non
 
     def shared(me: Player, op: str, **fields: object) -> Json:
         request = {"op": op, "client": me.space + "main"} | fields
-        return me.driver.send(request, space="long log/").ok()
+        return me.driver.send(request, space=f"long log {stage.folder.name}/").ok()
 
     stage.open()
     writer = stage.players[0]

@@ -23,11 +23,6 @@ class Turn:
         self._log = f"{self._tag}log"
         self._shared = f"{self._number}/shared/"
 
-    def append(self) -> int:
-        """Returns the position, or 0 without an answer."""
-        call = self._caller.call("append", key=self._log, value=str(self._name))
-        return int(call.answer.get("position", 0))
-
     def batch(self) -> None:
         self._caller.call("batch", items=self._with_appends([self._receipt(self._tag)]))
 
@@ -55,13 +50,18 @@ class Turn:
         for _ in range(LOOKS):
             if self._caller.look(follower, LOOK_SECONDS):
                 self._read_keys()
-        if position := self.append():
+        if position := self._append():
             self._caller.await_note(follower, lambda note: note["position"] >= position)
         self._caller.end(follower)
 
-    def trim(self) -> None:
-        if (position := self.append()) and self._number % 2 == self._caller.round % 2:
+    def append_and_trim(self) -> None:
+        if (position := self._append()) and self._number % 2 == self._caller.round % 2:
             self._caller.call("trim", key=self._log, through=self._random.randint(1, position))
+
+    def _append(self) -> int:
+        """Returns the position, or 0 without an answer."""
+        call = self._caller.call("append", key=self._log, value=str(self._name))
+        return int(call.answer.get("position", 0))
 
     def _start(self) -> Json:
         return {"after": 0} if self._random.random() < 0.5 else {}
@@ -86,9 +86,8 @@ class Turn:
 
 
 def turn(caller: Caller) -> None:
-    caller.random.choice((Turn.append, Turn.batch, Turn.transact, Turn.transact, Turn.scan,
-                          Turn.scan, Turn.read_and_write, Turn.read, Turn.read, Turn.follow,
-                          Turn.follow, Turn.trim))(Turn(caller))
+    common = [Turn.append_and_trim, Turn.transact, Turn.scan, Turn.read, Turn.follow]
+    caller.random.choice([*common, *common, Turn.batch, Turn.read_and_write])(Turn(caller))
 
 
 WORKLOAD = Workload(5, turn, judge, ("follow",))
