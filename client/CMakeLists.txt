@@ -6,11 +6,14 @@ kvd_module(client EXCEPTIONS
           api/session.cc api/session_partition.cc api/snapshot.cc
           api/atomic_read.cc api/ordered_scan.cc api/owned_snapshot.cc api/prefix_deletion.cc
           api/range_reader.cc api/range_walk.cc
-          mirror/mirror.cc mirror/mirror_table.cc
+          events/event_feed.cc events/event_log.cc events/event_pages.cc events/event_picker.cc
+          events/trim.cc
+          mirror/mirror.cc mirror/mirror_syncs.cc mirror/mirror_table.cc mirror/outage_hold.cc
+          transactions/commit_items.cc transactions/range_turns.cc
           transactions/reservation.cc transactions/scanned_ranges.cc transactions/transact.cc
           transactions/transaction.cc transactions/transaction_run.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
-          codec/walk_position.cc
+          codec/lock_value.cc codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc
           engine/attempt_trace.cc engine/cluster_guard.cc engine/hot_keys.cc engine/lock_queues.cc
           engine/core.cc engine/discovery.cc engine/pipeline_core.cc engine/pipeline_stream.cc

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -89,11 +90,21 @@ struct TouchAnswer {
   Served served;
 };
 
+struct AppendAnswer {
+  uint64_t position = 0;  // The position of the new event.
+  Version version = 0;    // The new version of the log's counter.
+  Served served;
+};
+
+// The position of the last event that a call has appended to each log, by the log's name.
+using EventPositions = std::map<std::string, uint64_t>;
+
 struct BatchAnswer {
   Version version = 0;                    // The new version, shared by all written keys.
   std::optional<Version> actual_version;  // Set only if the condition on `failed_key` failed.
   std::string failed_key;
   Served served;
+  EventPositions positions{};
 
   [[nodiscard]] bool written() const { return !actual_version; }
 };
@@ -106,6 +117,8 @@ struct TransactAnswer {
 
   // It was the condition on a range that failed. `failed_key` is the start of that range.
   bool range_failed = false;
+
+  EventPositions positions{};
 
   [[nodiscard]] bool written() const { return !actual_version; }
 };

@@ -16,8 +16,8 @@
 namespace kvd::client {
 
 struct AttemptInfo {
-  // One of the literals get, put, delete, increment, touch, batch, transact, read, scan, edit and
-  // draft.
+  // One of the literals get, put, delete, increment, touch, batch, transact, read, scan, append,
+  // events, trim, edit and draft.
   std::string_view operation;
   std::string endpoint;
   int number = 0;  // Among the attempts of the operation, from 1.

@@ -184,6 +184,12 @@ struct RepeatOptions {
   std::optional<RequestId> request_id{};
 };
 
+struct AppendOptions {
+  std::optional<Duration> timeout{};
+  std::optional<RequestId> request_id{};  // As in WriteOptions.
+  Expiry expiry{};                        // When the event expires: Ttl() or At().
+};
+
 // A range of keys. A key must satisfy every field that is not empty. Keys are compared as bytes.
 struct KeyRange {
   std::string prefix{};
@@ -200,6 +206,11 @@ struct BatchItem {
     kTouch,      // Like Touch(); takes no value. An absent key counts as a failed condition.
     kCheck,      // Only checks conditions, of which it needs at least one. Needs read permission.
     kIncrement,  // Like Increment() with `by`, but returns no sum. Takes no value.
+
+    // Appends `value` to the event log `key`, and may stand anywhere among the items. Conditions
+    // apply to the log's counter. All logs of one call need the same {tag}, and all events of one
+    // log the same expiry.
+    kAppend,
   };
 
   std::string key{};
@@ -296,6 +307,20 @@ class Client {
   // expire. The key keeps its value and gets a new version.
   Result<TouchAnswer> Touch(std::string_view key, const WriteOptions& options) const;
 
+  // Adds an event to the event log with the name `log`, which must contain a {tag}. A log needs no
+  // creation, and appends do not conflict with each other. To read a log, see event_log.h.
+  Result<AppendAnswer> Append(std::string_view log, std::string_view value,
+                              const AppendOptions& options = {}) const;
+
+  // Deletes the events of a log up to the position `through`, the oldest first, and returns their
+  // number. Later events keep their positions. After an error some events may be gone, and another
+  // call deletes the rest. The timeout applies to each step of up to 2000 events.
+  Result<uint64_t> Trim(std::string_view log, uint64_t through, CallOptions options = {}) const;
+
+  // Returns LockOptions::holder of whoever holds the lock (lock.h), or nullopt if it is free.
+  Result<std::optional<std::string>> LockHolder(std::string_view key,
+                                                CallOptions options = {}) const;
+
   // Atomically writes distinct keys of one partition. A failed condition is not an error.
   Result<BatchAnswer> Batch(const std::vector<BatchItem>& items,
                             const RepeatOptions& options = {}) const;
@@ -382,6 +407,8 @@ class Client {
 
  private:
   friend class Admin;
+  friend class EventFollower;
+  friend class EventIterator;
   friend class Lock;
   friend class PartitionReader;
   friend class PartsReader;

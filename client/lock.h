@@ -40,8 +40,8 @@ struct LockOptions {
   // Duration::max(): no limit. Only the waiters of one Client are served in order.
   Duration wait{};
 
-  // A description of the holder, at most 1 KiB. The lock's key stores this text, followed by a
-  // space and a random number.
+  // A description of the holder, at most 1 KiB. Client::LockHolder() returns it. The lock's key
+  // stores this text, followed by a space and a random number.
   std::string holder{};
 
   // Called several times a second while Acquire() waits. Return false to stop waiting.

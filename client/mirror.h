@@ -8,6 +8,9 @@
 // a cluster that was recovered or restored. It shows only states that the prefix has had, so a
 // transaction is seen whole or not at all. A key whose time is up is not shown.
 //
+// An outage lets the keys of live sessions expire. Afterwards the mirror therefore keeps its last
+// state until those keys are back, but for at most five seconds, or until Sync().
+//
 // A mirror needs what a Watcher needs (watch.h). It may outlive its Client. Without
 // Options::accepts_parts, it cannot follow while its prefix has a large collection or string.
 //
@@ -21,6 +24,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "client/answers.h"
 #include "client/client.h"
@@ -67,6 +71,14 @@ class Mirror {
 
   // A copy of all keys.
   [[nodiscard]] std::map<std::string, Entry> All() const;
+
+  // Like Client::LockHolder(), in the state that the mirror shows.
+  [[nodiscard]] std::optional<std::string> LockHolder(std::string_view key) const;
+
+  // Waits until the mirror shows every write that was acknowledged before the call, and the
+  // callbacks for them have returned. Fails with kTimedOut during an outage, with the node's
+  // refusal if the mirror may not follow, and with kBadRequest in a callback.
+  Result<std::monostate> Sync(CallOptions options = {}) const;
 
   // How long ago the mirror last learned that it follows all partitions. Two seconds at most
   // while all is well, unless the node serves very many busy prefixes.

@@ -73,6 +73,8 @@ class Pipeline {
     IncrementWith(key, by, std::move(done), options);
   }
   void Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options);
+  void Append(std::string_view log, std::string_view value, Done<AppendAnswer> done,
+              const AppendOptions& options = {});
   void Transact(const std::vector<BatchItem>& items, Done<TransactAnswer> done,
                 const RepeatOptions& options = {});
   void Read(const std::vector<std::string>& keys, Done<std::vector<GetAnswer>> done,
@@ -93,6 +95,8 @@ class Pipeline {
     return IncrementWith(key, by, options);
   }
   std::future<Result<TouchAnswer>> Touch(std::string_view key, const WriteOptions& options);
+  std::future<Result<AppendAnswer>> Append(std::string_view log, std::string_view value,
+                                           const AppendOptions& options = {});
   std::future<Result<TransactAnswer>> Transact(const std::vector<BatchItem>& items,
                                                const RepeatOptions& options = {});
   std::future<Result<std::vector<GetAnswer>>> Read(const std::vector<std::string>& keys,

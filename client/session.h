@@ -5,11 +5,12 @@
 //   const auto put = session->Put("services/http/{i1}", address);
 //
 // A thread renews the keys after each third of the TTL, in each partition independently. Keys of
-// one partition, such as those of one {tag}, share their expiry time. A session never prolongs or
+// one partition, such as those of one {tag}, are renewed together. A session never prolongs or
 // deletes what somebody else has written.
 //
 // A session has at most 1000 keys and 4 MiB. It needs write permission for them, and may need read
-// permission after an outage. It shares the connections of a Client, and may outlive that Client.
+// permission after an outage, or when others change many of them. It shares the connections of a
+// Client, and may outlive that Client.
 //
 // Threading: thread-safe. Owns a thread, on which the callbacks run. They delay the renewals, and
 // must neither close nor destroy the session. None runs after Close().
@@ -58,6 +59,13 @@ class Session {
   // Delete(), the session repeats the write until it knows the outcome.
   Result<std::monostate> Put(std::string_view key, std::string_view value,
                              CallOptions options = {}) const;
+
+  // Claims the key: like Put(), but returns false and writes nothing if the key exists, even as a
+  // key of this session. A claim can be lost in an outage, so it does not replace a Lock. After
+  // kOutcomeUnknown, the session keeps the key only if it learns that its own write created it.
+  // Call Delete() to give up such a claim.
+  Result<bool> PutIfAbsent(std::string_view key, std::string_view value,
+                           CallOptions options = {}) const;
 
   // Returns false, and deletes nothing, if the key is not of the session.
   Result<bool> Delete(std::string_view key, CallOptions options = {}) const;

@@ -10,7 +10,9 @@
 // When the function returns, its writes are committed on the condition that no key or range that it
 // read has changed. Otherwise it runs again, so it must have no other effects. It may see values of
 // different moments, but such a run never counts, even if it writes nothing or throws. The
-// exception of any other run passes through Transact(), and nothing is written.
+// exception of any other run passes through Transact(), and nothing is written. The renewal of a
+// key that expires and has at most 4 KiB is no change, unless the function gets and writes that
+// key.
 //
 // Transact() fails with the first error of a read, and with OVERLOADED if the conflicts last until
 // its timeout. After kOutcomeUnknown the function is not run again: see Client::Settle(). A run
@@ -67,6 +69,11 @@ class Transaction {
   // Adds to a number without reading it, so other writes of the key cause no conflict. Transact()
   // is refused with BAD_REQUEST if the value is not a number or the sum overflows.
   void Increment(std::string_view key, int64_t by = 1);
+
+  // Adds an event to a log when the transaction commits, as BatchItem::Action::kAppend does. It
+  // causes no conflict, and the function's reads do not see it. TransactAnswer has its position.
+  // Transact() fails if the function also puts, deletes or increments the key `log`.
+  void Append(std::string_view log, std::string_view value, Expiry expiry = {});
 
   // Makes Transact() fail unless Lock::guard() holds at the commit. See IsLockLost().
   void Require(const Lock& lock);

@@ -6,6 +6,7 @@
 
 #include "client/api/lock_acquisition.h"
 #include "client/api/lock_keeper.h"
+#include "client/codec/lock_value.h"
 #include "client/codec/own_errors.h"
 #include "client/engine/core.h"
 #include "client/engine/warning.h"
@@ -49,7 +50,7 @@ Result<std::optional<Lock>> Lock::Acquire(const Client& client, std::string_view
   }
   if (!options.on_wait) options.on_wait = WarnOnceIfNeverReached(*client.core_);
   Lease lease{.key = std::string(key),
-              .value = fmt::format("{} {:016x}", options.holder, DrawClientNumber()),
+              .value = LockValue(options.holder, DrawClientNumber()),
               .ttl = options.ttl};
   const auto learning = client.core_->KeepLearning();
   auto place = std::make_unique<LockQueues::Place>(client.core_->lock_queues(), lease.key);
@@ -59,6 +60,13 @@ Result<std::optional<Lock>> Lock::Acquire(const Client& client, std::string_view
   place->Hold();
   return std::optional(Lock(std::make_unique<LockKeeper>(
       client.core_, std::move(place), std::move(lease), std::move(options.on_lost))));
+}
+
+Result<std::optional<std::string>> Client::LockHolder(std::string_view key,
+                                                      CallOptions options) const {
+  const auto get = Get(key, {.timeout = options.timeout});
+  if (!get.ok()) return get.error();
+  return get->entry ? std::optional(HolderOfLockValue(get->entry->value)) : std::nullopt;
 }
 
 Version Lock::token() const {

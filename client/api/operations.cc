@@ -54,6 +54,11 @@ Result<TouchAnswer> Client::Touch(std::string_view key, const WriteOptions& opti
   return core_->Execute<TouchAnswer>(Op::Touch(key, options));
 }
 
+Result<AppendAnswer> Client::Append(std::string_view log, std::string_view value,
+                                    const AppendOptions& options) const {
+  return core_->Execute<AppendAnswer>(Op::Append(log, value, options));
+}
+
 Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items,
                                   const RepeatOptions& options) const {
   return core_->Execute<BatchAnswer>(Op::Batch(items, options));
@@ -138,6 +143,16 @@ void Pipeline::Touch(std::string_view key, Done<TouchAnswer> done, const WriteOp
 std::future<Result<TouchAnswer>> Pipeline::Touch(std::string_view key,
                                                  const WriteOptions& options) {
   return SubmitForFuture<TouchAnswer>(*core_, Op::Touch(key, options));
+}
+
+void Pipeline::Append(std::string_view log, std::string_view value, Done<AppendAnswer> done,
+                      const AppendOptions& options) {
+  core_->Submit<AppendAnswer>(Op::Append(log, value, options), std::move(done));
+}
+
+std::future<Result<AppendAnswer>> Pipeline::Append(std::string_view log, std::string_view value,
+                                                   const AppendOptions& options) {
+  return SubmitForFuture<AppendAnswer>(*core_, Op::Append(log, value, options));
 }
 
 void Pipeline::Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done,

@@ -96,7 +96,7 @@ class SessionKeeper {
 
   struct Lane {
     SessionPartition keys;
-    bool is_taken = false;  // By a write of the program, which also does the renewal.
+    bool is_taken = false;  // By a write of the program, which also does a renewal that is due.
     bool is_busy = false;   // A request is in flight.
 
     // The result of the last request.
@@ -104,7 +104,7 @@ class SessionKeeper {
     std::optional<Error> error{};
   };
 
-  // A put renews the other keys of its partition, which must therefore be known before it is sent.
+  // A put must not overtake an unsettled write of its partition, so that must be known first.
   Result<PartitionId> PartitionOf(Guard& guard, const std::string& key, const TimeLimit& limit) {
     if (placement_) return placement_->PartitionOf(key);
     guard.unlock();
@@ -120,16 +120,35 @@ class SessionKeeper {
   Result<bool> WriteIn(Guard& guard, Lane& lane, const SessionPartition::Write& write,
                        const TimeLimit& limit) {
     if (!Await(guard, limit, [&] { return !lane.is_busy; })) return SessionIsBehind(lane.error);
+    bool may_renew = true;
     while (!closing_) {
+      // The thread cannot renew while one write after the other takes the lane.
+      if (lane.keys.is_settled() && std::exchange(may_renew, false) && Renew(guard, lane, limit)) {
+        if (lane.error && IsOutage(*lane.error)) return SessionIsBehind(lane.error);
+        continue;
+      }
       const bool is_own = lane.keys.is_settled();
       if (is_own && !write.value && !lane.keys.Has(write.key)) return false;
       if (is_own && write.value && !Fits(lane, write.key, *write.value)) return SessionIsFull();
       Send(guard, lane, lane.keys.Next(TimeSinceBoot(), write), limit.left());
       changed_.wait(guard, [&] { return !lane.is_busy; });
-      if (lane.error) return is_own ? *lane.error : SessionIsBehind(lane.error);
-      if (is_own && lane.is_written) return true;
+      if (is_own && lane.error) return *lane.error;
+      if (is_own) return lane.is_written;
+      if (lane.error && (IsOutage(*lane.error) || !lane.keys.is_settled())) {
+        return SessionIsBehind(lane.error);
+      }
     }
     return SessionIsClosed();
+  }
+
+  // Sends the renewal if it is due, and waits for its result. Returns whether it was due.
+  bool Renew(Guard& guard, Lane& lane, const TimeLimit& limit) {
+    const Duration now = TimeSinceBoot();
+    if (lane.keys.due_at() > now) return false;
+    Send(guard, lane, lane.keys.Next(now), limit.left());
+    changed_.wait(guard, [&] { return !lane.is_busy; });
+    if (lane.error) untold_error_ = lane.error;
+    return true;
   }
 
   // One batch must be able to renew or restore all keys.
@@ -147,7 +166,11 @@ class SessionKeeper {
   void Send(Guard& guard, Lane& lane, const SessionPartition::Request& request, Duration timeout) {
     lane.is_busy = true;
     guard.unlock();
-    if (request.items.empty()) {
+    if (!request.versions_of.empty()) {
+      core_->Submit<std::vector<GetAnswer>>(
+          Op::Read(request.versions_of, /*omit_values=*/true, {timeout}),
+          [this, &lane](const auto& read) { OnResult(lane, read); });
+    } else if (request.items.empty()) {
       core_->Submit<GetAnswer>(
           AcceptingParts(Op::Get(request.key, /*omit_value=*/false, {timeout})),
           [this, &lane](const auto& get) { OnResult(lane, get); });
@@ -163,11 +186,17 @@ class SessionKeeper {
     const Guard guard(mu_);
     lane.is_busy = lane.is_written = false;
     lane.error.reset();
+    constexpr bool kHasVersions = std::is_same_v<Answer, std::vector<GetAnswer>>;
     if (!result.ok()) {
       lane.keys.OnError(result.error(), TimeSinceBoot());
       lane.error = result.error();
       lane.error->metadata.erase("request_id");  // Only the session can repeat its batch.
-      if (!lane.is_taken) untold_error_ = lane.error;
+      // The session does without a read of versions that is refused.
+      if (!lane.is_taken && (!kHasVersions || IsOutage(*lane.error))) untold_error_ = lane.error;
+    } else if constexpr (kHasVersions) {
+      std::vector<Version> versions;
+      for (const GetAnswer& get : *result) versions.push_back(get.entry ? get.entry->version : 0);
+      lane.keys.OnVersions(versions, TimeSinceBoot());
     } else if constexpr (std::is_same_v<Answer, GetAnswer>) {
       // The session's own keys expire, and have no parts.
       const bool may_be_own = result->entry && result->expires && !result->entry->has_parts;
@@ -269,6 +298,11 @@ Result<std::monostate> Session::Put(std::string_view key, std::string_view value
   const auto written = keeper_->Write({std::string(key), std::string(value)}, options);
   if (!written.ok()) return written.error();
   return std::monostate();
+}
+
+Result<bool> Session::PutIfAbsent(std::string_view key, std::string_view value,
+                                  CallOptions options) const {
+  return keeper_->Write({std::string(key), std::string(value), /*is_claim=*/true}, options);
 }
 
 Result<bool> Session::Delete(std::string_view key, CallOptions options) const {

@@ -8,18 +8,28 @@ namespace kvd::client {
 SessionPartition::Request SessionPartition::Next(Duration now, const std::optional<Write>& write) {
   if (sent_) return *sent_;
   if (!doubted_.empty()) return {.key = *doubted_.begin()};
+  if (needs_versions_) {
+    Request read;
+    for (const auto& [key, own] : keys_) read.versions_of.push_back(key);
+    return read;
+  }
   write_ = write;
   sent_at_ = now;
-  const bool deletes = write ? !write->value : is_closing_;
-  return sent_.emplace(Request{.items = deletes ? Deletion() : Renewal()});
+  if (write) return sent_.emplace(Request{.items = ItemsOf(*write)});
+  return sent_.emplace(Request{.items = is_closing_ ? Deletion() : Renewal()});
+}
+
+std::vector<BatchItem> SessionPartition::ItemsOf(const Write& write) const {
+  if (!write.value) return {{.key = write.key, .if_version = keys_.at(write.key).version}};
+  BatchItem put{.key = write.key, .value = write.value, .expiry = Expiry::Ttl(ttl_)};
+  if (write.is_claim) put.if_exists = false;
+  return {put};
 }
 
 std::vector<BatchItem> SessionPartition::Renewal() const {
   const Expiry expiry = Expiry::Ttl(ttl_);
   std::vector<BatchItem> items;
-  if (write_) items.push_back({.key = write_->key, .value = write_->value, .expiry = expiry});
   for (const auto& [key, own] : keys_) {
-    if (write_ && write_->key == key) continue;
     if (!own.has_expired) {
       items.push_back({.key = key,
                        .if_version = own.version,
@@ -34,45 +44,74 @@ std::vector<BatchItem> SessionPartition::Renewal() const {
 
 std::vector<BatchItem> SessionPartition::Deletion() const {
   std::vector<BatchItem> items;
-  for (const auto& [key, own] : keys_) {
-    if (!write_ || write_->key == key) items.push_back({.key = key, .if_version = own.version});
-  }
+  for (const auto& [key, own] : keys_) items.push_back({.key = key, .if_version = own.version});
   return items;
 }
 
 void SessionPartition::OnAnswer(const BatchAnswer& answer, Duration now) {
   const Request sent = std::exchange(sent_, std::nullopt).value_or(Request());
-  if (!answer.actual_version) return OnWritten(sent.items, answer.version);
-  const bool was_deletion = sent.items.front().expiry.kind == Expiry::Kind::kUnset;
-  if (was_deletion) return (void)keys_.erase(answer.failed_key);
-  OnFailedCondition(answer.failed_key, *answer.actual_version, now);
-  due_at_ = now;
-}
-
-void SessionPartition::OnWritten(const std::vector<BatchItem>& items, Version version) {
-  if (items.front().expiry.kind == Expiry::Kind::kUnset) {
-    for (const BatchItem& item : items) keys_.erase(item.key);
-    return;
+  if (write_) return OnProgramsAnswer(*write_, answer);
+  if (answer.actual_version) {
+    return OnFailedCondition(answer.failed_key, *answer.actual_version, now);
   }
-  if (write_) keys_[write_->key] = {write_->value.value_or(""), version};
-  for (const BatchItem& item : items) Adopt(item.key, version);
-  renewed_at_ = sent_at_;
-  due_at_ = is_closing_ ? sent_at_ : sent_at_ + Duration(ttl_) / 3;
+  const bool was_deletion = sent.items.front().expiry.kind == Expiry::Kind::kUnset;
+  if (was_deletion) return keys_.clear();
+  for (auto& [key, own] : keys_) {
+    Adopt(key, answer.version);
+    own.renewed_at = sent_at_;
+  }
+  may_read_ = true;
+  if (!is_closing_) renew_at_ = sent_at_ + Duration(ttl_) / 3;
 }
 
-// The keys share their expiry time, so one that has expired stands for all. If that guess is wrong
-// for a key, its put finds the session's own version.
+// A deletion whose condition has failed shows that the key is no longer of the session.
+void SessionPartition::OnProgramsAnswer(const Write& write, const BatchAnswer& answer) {
+  if (!write.value) {
+    keys_.erase(write.key);
+  } else if (answer.written()) {
+    Add(write.key, *write.value, answer.version);
+  }
+}
+
+void SessionPartition::Add(const std::string& key, const std::string& value, Version version) {
+  const Duration due = sent_at_ + Duration(ttl_) / 3;
+  if (!is_closing_) renew_at_ = keys_.empty() ? due : std::min(renew_at_, due);
+  keys_[key] = {value, version, sent_at_};
+}
+
+// An answer names only one key. Finding the others by further renewals could take longer than their
+// TTL, so they are read at once. A session that may not read assumes that one key which has expired
+// stands for all. If that is wrong for a key, its put finds the session's own version.
 void SessionPartition::OnFailedCondition(const std::string& key, Version actual, Duration now) {
+  Judge(key, actual, now);
+  if (Has(key) && keys_.at(key).has_expired) {
+    for (auto& [name, own] : keys_) own.has_expired = MayHaveExpired(own, now);
+  }
+  needs_versions_ = may_read_ && keys_.size() > (Has(key) ? 1U : 0U);
+  renew_at_ = settle_at_ = now;
+}
+
+void SessionPartition::OnVersions(const std::vector<Version>& versions, Duration now) {
+  const Request read = Next(now);
+  needs_versions_ = false;
+  for (size_t i = 0; i < versions.size(); ++i) Judge(read.versions_of[i], versions[i], now);
+}
+
+void SessionPartition::Judge(const std::string& key, Version actual, Duration now) {
   const auto own = keys_.find(key);
   if (own == keys_.end()) return;
   if (actual == own->second.version) {
     own->second.has_expired = false;
-  } else if (actual == 0 && now >= renewed_at_ + Duration(ttl_) / 10 * 9) {
-    for (auto& [name, each] : keys_) each.has_expired = true;
+  } else if (actual == 0 && !is_closing_ && MayHaveExpired(own->second, now)) {
+    own->second.has_expired = true;
   } else {
     keys_.erase(own);
-    notices_.push_back({key});
+    if (!is_closing_) notices_.push_back({key});
   }
+}
+
+bool SessionPartition::MayHaveExpired(const Key& own, Duration now) const {
+  return now >= own.renewed_at + Duration(ttl_) / 10 * 9;
 }
 
 void SessionPartition::Adopt(const std::string& key, Version version) {
@@ -89,7 +128,7 @@ void SessionPartition::OnRead(const std::optional<Entry>& entry) {
   const auto value = entry ? std::optional(entry->value) : std::nullopt;
   if (write_ && write_->key == key && write_->value == value) {
     keys_.erase(key);
-    if (entry) keys_[key] = {entry->value, entry->version};
+    if (entry) Add(key, entry->value, entry->version);
   } else if (entry && Has(key) && keys_.at(key).value == value) {
     Adopt(key, entry->version);
   }
@@ -99,24 +138,29 @@ void SessionPartition::OnRead(const std::optional<Entry>& entry) {
 void SessionPartition::OnError(const Error& error, Duration now) {
   const bool may_pass = IsOutage(error);
   const Duration pause = may_pass ? std::chrono::milliseconds(50) : std::chrono::seconds(1);
-  const Duration retry_at = now + std::min(pause, Duration(ttl_) / 10);
+  settle_at_ = now + std::min(pause, Duration(ttl_) / 10);
   if (!sent_) {
-    if (!may_pass) doubted_.clear();
+    if (may_pass) return;
+    doubted_.clear();
+    if (std::exchange(needs_versions_, false)) may_read_ = false;
   } else if (!sent_->id && error.kind != ErrorKind::kOutcomeUnknown) {
     sent_.reset();
-    if (write_) return;  // The program's write must not put off the renewal.
+    if (!write_) renew_at_ = settle_at_;  // The program's write must not put off the renewal.
   } else if (const auto id = IdForRetry(error, sent_->id); id && may_pass) {
     sent_->id = id;
   } else {
-    for (const BatchItem& item : sent_->items) doubted_.insert(item.key);
+    // Reading cannot settle a claim, because another client may have put the same value.
+    if (!write_ || !write_->is_claim) {
+      for (const BatchItem& item : sent_->items) doubted_.insert(item.key);
+    }
     sent_.reset();
+    if (!write_) renew_at_ = settle_at_;
   }
-  due_at_ = retry_at;
 }
 
 void SessionPartition::Close() {
   is_closing_ = true;
-  due_at_ = {};
+  renew_at_ = settle_at_ = {};
 }
 
 std::vector<SessionPartition::Notice> SessionPartition::TakeNotices() {
@@ -124,7 +168,8 @@ std::vector<SessionPartition::Notice> SessionPartition::TakeNotices() {
 }
 
 Duration SessionPartition::due_at() const {
-  return keys_.empty() && is_settled() ? Duration::max() : due_at_;
+  if (!is_settled()) return settle_at_;
+  return keys_.empty() ? Duration::max() : renew_at_;
 }
 
 size_t SessionPartition::size() const {

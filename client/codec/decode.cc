@@ -49,6 +49,39 @@ bool HasAllDueValues(const v1::ReadRequest& request, const v1::ReadResponse& rea
          read.values_size() < request.keys_size();
 }
 
+// A page that does not continue the position would make a reader skip or repeat events.
+bool IsSoundEventPage(const v1::ReadEventsRequest& request, const v1::ReadEventsResponse& page) {
+  const auto count = static_cast<uint64_t>(page.values_size());
+  if (page.first() == 0 || count > request.limit()) return false;
+  const uint64_t after = page.first() - 1;
+  if (request.has_after() && after != request.after()) return false;
+  return count == 0 ? after == page.last() : after < page.last() && count <= page.last() - after;
+}
+
+bool MakesProgress(const v1::TrimEventsRequest& request, const v1::TrimEventsResponse& step) {
+  return step.next() == 0 || step.deleted() > 0 || step.next() > request.from();
+}
+
+const google::protobuf::RepeatedPtrField<v1::BatchItem>& ItemsOfRequest(
+    const Op::Request& request) {
+  return request.has_batch() ? request.batch().items() : request.transact().items();
+}
+
+const google::protobuf::RepeatedField<uint64_t>& PositionsOfAnswer(
+    const v1::PipelineResponse::Answer& answer) {
+  return answer.has_batch() ? answer.batch().positions() : answer.transact().positions();
+}
+
+// The appends of a request come before its other items.
+bool HasAllPositions(const Op::Request& request, const v1::PipelineResponse::Answer& answer) {
+  if (request.write().write().has_append()) return answer.write().position() > 0;
+  const auto& items = ItemsOfRequest(request);
+  int appends = 0;
+  while (appends < items.size() && items[appends].write().has_append()) ++appends;
+  const bool is_written = answer.batch().written() || answer.transact().written();
+  return PositionsOfAnswer(answer).size() == (is_written ? appends : 0);
+}
+
 Error NoAtomicPages(const std::string& endpoint) {
   return {.kind = ErrorKind::kRefused,
           .reason = Reason::kNodeTooOld,
@@ -98,6 +131,19 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
   }
   if (!HasAllDueValues(op.request->read(), response.message.read())) {
     return Nonsense("an atomic read", response.endpoint);
+  }
+  if (!HasAllPositions(*op.request, response.message)) {
+    // The node has applied or refused the write, and this answer does not tell which.
+    Error unknown = Nonsense("an append", response.endpoint);
+    unknown.kind = ErrorKind::kOutcomeUnknown;
+    return unknown;
+  }
+  if (op.request->has_read_events() &&
+      !IsSoundEventPage(op.request->read_events(), response.message.read_events())) {
+    return Nonsense("a page of events", response.endpoint);
+  }
+  if (!MakesProgress(op.request->trim_events(), response.message.trim_events())) {
+    return Nonsense("a trim", response.endpoint);
   }
   if (op.requires_atomic_page && !response.message.scan().atomic()) {
     return NoAtomicPages(response.endpoint);
@@ -201,6 +247,35 @@ void DecodeInto(const Response& response, ScanPage& page) {
 void DecodeInto(const Response& response, StampedPage& page) {
   DecodeInto(response, static_cast<ScanPage&>(page));
   page.stamp = response.message.scan().stamp();
+}
+
+void DecodeInto(const Response& response, AppendAnswer& answer) {
+  const v1::WriteResponse& write = response.message.write();
+  answer = {write.position(), write.version(), ServedOf({&write.served()}, response)};
+}
+
+void DecodeInto(const Response& response, EventPage& page) {
+  v1::ReadEventsResponse& read = *response.message.mutable_read_events();
+  page.last = read.last();
+  page.took = response.took;
+  page.events.reserve(static_cast<size_t>(read.values_size()));
+  uint64_t position = read.first();
+  for (std::string& value : *read.mutable_values()) {
+    page.events.push_back({position++, std::move(value)});
+  }
+}
+
+void DecodeInto(const Response& response, TrimStep& step) {
+  step = {response.message.trim_events().deleted(), response.message.trim_events().next()};
+}
+
+EventPositions PositionsOf(const Op& op, const Response& response) {
+  const auto& positions = PositionsOfAnswer(response.message);
+  EventPositions by_log;
+  for (int i = 0; i < positions.size(); ++i) {
+    by_log.emplace(ItemsOfRequest(*op.request)[i].key(), positions[i]);
+  }
+  return by_log;
 }
 
 void RepeatValues(const std::vector<size_t>& positions, v1::ReadResponse& read) {

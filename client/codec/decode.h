@@ -10,6 +10,7 @@
 #include <vector>
 #include "client/answers.h"
 #include "client/codec/op.h"
+#include "client/event_log.h"
 #include "client/result.h"
 #include "kvd/v1/kv.pb.h"
 
@@ -50,6 +51,18 @@ struct StampedPage : ScanPage {
   std::string stamp{};
 };
 
+struct EventPage {
+  std::vector<Event> events;
+  uint64_t last = 0;  // The log's counter.
+  Duration took{};
+};
+
+// The answer to one call of a trim. `next` is as in TrimEventsResponse.
+struct TrimStep {
+  uint64_t deleted = 0;
+  uint64_t next = 0;
+};
+
 // Returns kFault if the response does not match `op` or contradicts itself, and NODE_TOO_OLD if it
 // lacks the confirmation that Op::requires_atomic_page asks for.
 [[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
@@ -79,6 +92,12 @@ void DecodeInto(const Response& response, ReadPiece& piece);
 void DecodeInto(const Response& response, TransactAnswer& answer);
 void DecodeInto(const Response& response, ScanPage& page);
 void DecodeInto(const Response& response, StampedPage& page);
+void DecodeInto(const Response& response, AppendAnswer& answer);
+void DecodeInto(const Response& response, EventPage& page);
+void DecodeInto(const Response& response, TrimStep& step);
+
+// Names the positions in the response to a batch or a transaction by their logs.
+[[nodiscard]] EventPositions PositionsOf(const Op& op, const Response& response);
 
 // For the other writes: copies those fields of the Summary that `WriteAnswer` has.
 template <typename WriteAnswer>
@@ -110,6 +129,7 @@ Result<Answer> Decode(const Op& op, const Result<Response>& response, bool accep
   if (!op.positions.empty()) RepeatValues(op.positions, *response->message.mutable_read());
   Result<Answer> answer = Answer{};
   DecodeInto(*response, *answer);
+  if constexpr (requires { answer->positions; }) answer->positions = PositionsOf(op, *response);
   return answer;
 }
 

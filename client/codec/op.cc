@@ -10,6 +10,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "client/codec/own_errors.h"
 #include "common/bytes.h"
+#include "common/event_log.h"
 
 namespace kvd::client {
 namespace {
@@ -33,6 +34,15 @@ bool IsRangeCheck(const BatchItem& item) {
   return item.if_empty.has_value();
 }
 
+bool IsAppend(const BatchItem& item) {
+  return item.action == BatchItem::Action::kAppend && !IsRangeCheck(item);
+}
+
+std::optional<Error> BadLog(std::string_view log) {
+  if (!log.empty()) return std::nullopt;
+  return BadRequest("the name of the event log is empty; give one such as {orders}/events");
+}
+
 // `whole`: "batch" or "transaction".
 Error NoItems(std::string_view whole) {
   return BadRequest(
@@ -48,9 +58,8 @@ std::optional<Error> BadItems(std::string_view whole, const std::vector<BatchIte
   uint64_t bytes = 0;
   for (const BatchItem& item : items) {
     if (item.if_empty) continue;
-    if (auto bad = BadKey(item.key)) return bad;
-    bytes += item.key.size() + (item.value ? item.value->size() : 0);
-    if (item.if_value) bytes += item.if_value->size();
+    if (auto bad = IsAppend(item) ? BadLog(item.key) : BadKey(item.key)) return bad;
+    bytes += BytesOfItem(item);
   }
   if (bytes <= kMaxBatchBytes) return std::nullopt;
   return Error{
@@ -103,6 +112,9 @@ std::optional<Error> BadExpiry(const Expiry& expiry, const v1::KeyWrite& write) 
   if (write.has_touch() && (expiry.kind == Kind::kKeep || expiry.kind == Kind::kTtlIfNew)) {
     return BadRequest(
         "a touch cannot keep the end of the key; give it a TTL, an end, or no expiry");
+  }
+  if (write.has_append() && (expiry.kind == Kind::kKeep || expiry.kind == Kind::kTtlIfNew)) {
+    return BadRequest("an event is always a new key; give it a TTL, an end, or no expiry");
   }
   if (expiry.kind == Kind::kKeep) return std::nullopt;
   if (expiry.kind == Kind::kAt) {
@@ -162,7 +174,10 @@ Result<v1::KeyWrite> WithTerms(v1::KeyWrite write, const Terms& terms) {
 
 Result<v1::KeyWrite> MakeKeyWrite(const BatchItem& item) {
   v1::KeyWrite action;
-  if (item.value) {
+  if (IsAppend(item)) {
+    if (!item.value) return BadRequest("the append has no value; give it one, which may be empty");
+    action.mutable_append()->add_values(*item.value);
+  } else if (item.value) {
     if (item.action != BatchItem::Action::kWrite) {
       return BadRequest("an increment, a touch or a check takes no value; leave it out");
     }
@@ -202,12 +217,70 @@ std::optional<Error> AddItem(std::string_view whole, const BatchItem& item, v1::
   return std::nullopt;
 }
 
+// Sets a condition of an item from a further append to the same log. Fails if they contradict.
+template <typename Condition>
+[[nodiscard]] bool JoinCondition(std::optional<Condition>& joined,
+                                 const std::optional<Condition>& further) {
+  if (!joined) joined = further;
+  return !further || joined == further;
+}
+
+// Returns the one item for all appends to a log. It has the first value, and all conditions.
+Result<BatchItem> JoinAppends(std::string_view whole,
+                              const std::vector<const BatchItem*>& appends) {
+  BatchItem joined = *appends.front();
+  for (const BatchItem* item : appends) {
+    const auto differing = [&](std::string_view what) {
+      return BadRequest(fmt::format(
+          "the appends of the {} to the event log {} have different {}; make them equal", whole,
+          Quoted(joined.key), what));
+    };
+    if (item->expiry.kind != joined.expiry.kind ||
+        item->expiry.milliseconds != joined.expiry.milliseconds) {
+      return differing("expiry times");
+    }
+    if (!JoinCondition(joined.if_version, item->if_version) ||
+        !JoinCondition(joined.if_value, item->if_value) ||
+        !JoinCondition(joined.if_exists, item->if_exists)) {
+      return differing("conditions");
+    }
+    if (!item->value || item->if_end != IfEnd::kAny) return *item;  // AddItem() refuses it.
+  }
+  return joined;
+}
+
+// The keys of a request are distinct, so each log gets one item, in the order of their first use.
+template <typename Request>
+std::optional<Error> AddAppends(std::string_view whole, const std::vector<BatchItem>& items,
+                                Request& request) {
+  std::vector<std::vector<const BatchItem*>> logs;
+  absl::flat_hash_map<std::string_view, size_t> indexes;
+  for (const BatchItem& item : items) {
+    if (!IsAppend(item)) continue;
+    const auto [index, is_new] = indexes.try_emplace(item.key, logs.size());
+    if (is_new) logs.emplace_back();
+    logs[index->second].push_back(&item);
+  }
+  for (const std::vector<const BatchItem*>& appends : logs) {
+    const auto joined = JoinAppends(whole, appends);
+    if (!joined.ok()) return joined.error();
+    v1::BatchItem& added = *request.add_items();
+    if (auto bad = AddItem(whole, *joined, added)) return bad;
+    for (size_t i = 1; i < appends.size(); ++i) {
+      added.mutable_write()->mutable_append()->add_values(appends[i]->value.value_or(""));
+    }
+  }
+  return std::nullopt;
+}
+
+// Appends come first, because the partition of their logs must decide a transaction.
 template <typename Request>
 std::optional<Error> AddItems(std::string_view whole, const std::vector<BatchItem>& items,
                               Request& request) {
   if (auto bad = BadItems(whole, items)) return bad;
+  if (auto bad = AddAppends(whole, items, request)) return bad;
   for (const BatchItem& item : items) {
-    if (item.if_empty) continue;
+    if (item.if_empty || IsAppend(item)) continue;
     if (auto bad = AddItem(whole, item, *request.add_items())) return bad;
   }
   return std::nullopt;
@@ -245,6 +318,11 @@ v1::RequestId& IdIn(Op::Request& request) {
 }
 
 }  // namespace
+
+uint64_t BytesOfItem(const BatchItem& item) {
+  return item.key.size() + (IsAppend(item) ? kEventSuffixBytes : 0) +
+         (item.value ? item.value->size() : 0) + (item.if_value ? item.if_value->size() : 0);
+}
 
 std::optional<Error> BadRangeCount(std::string_view whole, size_t count) {
   if (count > 0 && count <= kMaxRanges) return std::nullopt;
@@ -316,6 +394,16 @@ Result<Op> Op::Touch(std::string_view key, const WriteOptions& options) {
   v1::KeyWrite write;
   write.mutable_touch();
   return Write(key, std::move(write), options);
+}
+
+Result<Op> Op::Append(std::string_view log, std::string_view value, const AppendOptions& options) {
+  if (auto bad = BadLog(log)) return *std::move(bad);
+  if (auto oversized = Oversized(value)) return *std::move(oversized);
+  v1::KeyWrite write;
+  write.mutable_append()->add_values(std::string(value));
+  return Write(
+      log, std::move(write),
+      {.timeout = options.timeout, .request_id = options.request_id, .expiry = options.expiry});
 }
 
 Result<Op> Op::Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options) {
@@ -402,6 +490,30 @@ Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
   return op;
 }
 
+Result<Op> Op::ReadEvents(std::string_view log, std::optional<uint64_t> after, uint32_t limit,
+                          uint32_t max_bytes, const CallOptions& options) {
+  if (auto bad = BadLog(log)) return *std::move(bad);
+  if (limit == 0) return BadRequest("0 events are asked for; ask for 1 or more");
+  Op op{.options = {options.timeout}};
+  v1::ReadEventsRequest& read = *op.request->mutable_read_events();
+  read.set_log(std::string(log));
+  if (after) read.set_after(*after);
+  read.set_limit(limit);
+  read.set_max_bytes(max_bytes);
+  return op;
+}
+
+Result<Op> Op::TrimEvents(std::string_view log, uint64_t through, uint64_t from,
+                          const CallOptions& options) {
+  if (auto bad = BadLog(log)) return *std::move(bad);
+  Op op{.options = {options.timeout}};
+  v1::TrimEventsRequest& trim = *op.request->mutable_trim_events();
+  trim.set_log(std::string(log));
+  trim.set_through(through);
+  trim.set_from(from);
+  return op;
+}
+
 std::string_view Op::name() const {
   const v1::KeyWrite& write = request->write().write();
   if (request->has_get()) return "get";
@@ -409,6 +521,9 @@ std::string_view Op::name() const {
   if (request->has_delete_() || write.has_delete_()) return "delete";
   if (request->has_increment() || write.has_increment()) return "increment";
   if (write.has_touch()) return "touch";
+  if (write.has_append()) return "append";
+  if (request->has_read_events()) return "events";
+  if (request->has_trim_events()) return "trim";
   if (write.has_edit()) return "edit";
   if (write.has_draft()) return "draft";
   if (request->has_batch()) return "batch";
@@ -424,13 +539,20 @@ const std::string& Op::key() const {
   if (request->has_batch()) return request->batch().items(0).key();
   if (request->has_write()) return request->write().key();
   if (request->has_transact()) return request->transact().items(0).key();
-  if (request->has_read()) return request->read().keys(0);
+  if (request->has_read_events()) return request->read_events().log();
+  if (request->has_trim_events()) return request->trim_events().log();
+  if (request->has_read()) {
+    const v1::ReadRequest& read = request->read();
+    if (!read.keys().empty()) return read.keys(0);
+    return std::max(read.ranges(0).prefix(), read.ranges(0).start());
+  }
   // Any node can serve a scan. Routing by this key spreads scans over the nodes. If the scanned
   // keys share a {tag}, and thus a partition, it also sends the scan to that partition's owner.
   return request->scan().start().empty() ? request->scan().prefix() : request->scan().start();
 }
 
 void Op::SetId(const RequestId& id) const {
+  if (request->has_trim_events()) return;
   v1::RequestId& field = IdIn(*request);
   field.set_client(id.client);
   field.set_sequence(id.sequence);

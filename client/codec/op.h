@@ -24,6 +24,9 @@ namespace kvd::client {
 [[nodiscard]] std::optional<Error> BadRangeCount(std::string_view whole, size_t count);
 [[nodiscard]] std::optional<Error> EncodeRange(const KeyRange& range, v1::KeyRange& out);
 
+// How much an item counts towards kMaxBatchBytes.
+[[nodiscard]] uint64_t BytesOfItem(const BatchItem& item);
+
 // Whether a scan with these options tries to show one state without a snapshot of its caller.
 [[nodiscard]] bool AsksForOneState(const ScanOptions& options);
 
@@ -36,14 +39,20 @@ struct Op {
   static Result<Op> Delete(std::string_view key, const WriteOptions& options);
   static Result<Op> Increment(std::string_view key, int64_t by, const WriteOptions& options);
   static Result<Op> Touch(std::string_view key, const WriteOptions& options);
+  static Result<Op> Append(std::string_view log, std::string_view value,
+                           const AppendOptions& options);
   static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
   // `stamps` are those of pages that must be unchanged.
   static Result<Op> Transact(const std::vector<BatchItem>& items, const RepeatOptions& options,
                              const std::vector<std::string>& stamps = {});
-  // Asks for a repeated key once. REQUIRES: `keys` is not empty.
+  // Asks for a repeated key once. REQUIRES: `keys` is not empty, or the caller adds ranges.
   static Result<Op> Read(const std::vector<std::string>& keys, bool omit_values,
                          const CallOptions& options, size_t most_keys = kMaxBatchItems);
   static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
+  static Result<Op> ReadEvents(std::string_view log, std::optional<uint64_t> after, uint32_t limit,
+                               uint32_t max_bytes, const CallOptions& options);
+  static Result<Op> TrimEvents(std::string_view log, uint64_t through, uint64_t from,
+                               const CallOptions& options);
 
   // Builds a write of one key as a KeyWrite. In `write`, set only the action, such as delete.
   static Result<Op> Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options);
@@ -52,13 +61,19 @@ struct Op {
   [[nodiscard]] bool writes() const {
     const auto& items = request->transact().items();
     const bool only_checks_ranges = !items.empty() && items[0].has_range();
-    return !request->has_get() && !request->has_read() && !scans() && !only_checks_ranges;
+    return !request->has_get() && !request->has_read() && !scans() && !request->has_read_events() &&
+           !only_checks_ranges;
+  }
+
+  // Whether it reads or deletes a page of events.
+  [[nodiscard]] bool covers_events() const {
+    return request->has_read_events() || request->has_trim_events();
   }
 
   // Whether the nodes need about as long for it as for a page of a scan.
   [[nodiscard]] bool reads_much() const {
     const v1::ReadRequest& read = request->read();
-    return scans() || std::cmp_greater(read.keys_size(), kMaxBatchItems) ||
+    return scans() || covers_events() || std::cmp_greater(read.keys_size(), kMaxBatchItems) ||
            !read.snapshot().empty();
   }
 
@@ -76,7 +91,8 @@ struct Op {
   // The key that decides where the operation is sent.
   [[nodiscard]] const std::string& key() const;
 
-  // Sets the request id. REQUIRES: writes(), and no earlier attempt is still using `request`.
+  // Sets the request id, except of a trim. REQUIRES: writes(), and no earlier attempt is still
+  // using `request`.
   void SetId(const RequestId& id) const;
 
   RepeatOptions options;

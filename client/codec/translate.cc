@@ -20,6 +20,9 @@ constexpr std::string_view kDomain = "kvd";
 // The key of Error::metadata for WasShed().
 constexpr const char* kShed = "shed";
 
+// The key of Error::metadata for BlameOldNode().
+constexpr const char* kUnimplemented = "unimplemented";
+
 // The start of the error message that a client gets if it connects to a node's peer port.
 constexpr std::string_view kPortOfNodes = "this port is for the nodes of the cluster";
 
@@ -87,7 +90,8 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
       }
       return {.kind = ErrorKind::kFault,
               .message = call.endpoint +
-                         " does not know this operation: it is another version of kvd, or not kvd"};
+                         " does not know this operation: it is another version of kvd, or not kvd",
+              .metadata = {{kUnimplemented, "true"}}};
     case grpc::StatusCode::UNAUTHENTICATED:
     case grpc::StatusCode::PERMISSION_DENIED: {
       const bool who = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
@@ -160,6 +164,11 @@ grpc::Status StatusOfAttempts(const grpc::Status& status, bool has_answered) {
 std::optional<RequestId> IdToRepeat(const Error& error) {
   const auto id = error.metadata.find("request_id");
   return id == error.metadata.end() ? std::nullopt : RequestId::Parse(id->second);
+}
+
+Error BlameOldNode(Error error) {
+  if (error.kind != ErrorKind::kFault || !error.metadata.contains(kUnimplemented)) return error;
+  return UnknownToNode(error.endpoint);
 }
 
 bool WasShed(const Error& error) {

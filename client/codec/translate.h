@@ -39,6 +39,10 @@ struct SentCall {
 // The id under which a write of unknown outcome may be sent again; nullopt after other errors.
 [[nodiscard]] std::optional<RequestId> IdToRepeat(const Error& error);
 
+// For an RPC that is newer than the oldest supported node. Returns NODE_TOO_OLD if the node did not
+// know the method, and any other error unchanged.
+[[nodiscard]] Error BlameOldNode(Error error);
+
 // Whether the node's gRPC has cancelled the call to free memory. A write may have been applied.
 [[nodiscard]] bool WasShed(const Error& error);
 

@@ -38,6 +38,12 @@ grpc::Status CallUnary(v1::KV::Stub& kv, grpc::ClientContext* context, const Op:
   if (in.has_write()) return kv.Write(context, in.write(), out.mutable_write());
   if (in.has_transact()) return kv.Transact(context, in.transact(), out.mutable_transact());
   if (in.has_read()) return kv.Read(context, in.read(), out.mutable_read());
+  if (in.has_read_events()) {
+    return kv.ReadEvents(context, in.read_events(), out.mutable_read_events());
+  }
+  if (in.has_trim_events()) {
+    return kv.TrimEvents(context, in.trim_events(), out.mutable_trim_events());
+  }
   return kv.Scan(context, in.scan(), out.mutable_scan());
 }
 
@@ -101,8 +107,8 @@ bool Core::MayShare(const Op& op) const {
   const Duration timeout = op.options.timeout.value_or(settings_.timeout);
   if (timeout != Duration::zero() && timeout < PipelineCore::kTick) return false;
   if (op.scans() && std::chrono::steady_clock::now() < pages_alone_until_.load()) return false;
-  return !op.is_stale() && !request.read().reserve() && request.read().snapshot().empty() &&
-         !SendWindow::IsLarge(request.ByteSizeLong());
+  return !op.is_stale() && !op.covers_events() && !request.read().reserve() &&
+         request.read().snapshot().empty() && !SendWindow::IsLarge(request.ByteSizeLong());
 }
 
 // A limit says little about the size of a page, so the latest pages stand for the next ones.
@@ -145,7 +151,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                   });
   if (!answered.ok()) return answered;
   if (op.scans()) NoteSizeOf(message.scan());
-  if (op.writes()) {
+  if (op.writes() && !op.covers_events()) {
     const Summary summary = SummaryOf(message);
     caller_.Learn(PartitionId{summary.served->partition()}, summary.version);
   }

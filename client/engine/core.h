@@ -127,6 +127,7 @@ class Core {
   [[nodiscard]] bool has_connected() const { return caller_.has_connected(); }
   [[nodiscard]] std::any CurrentContext() const { return AttemptTrace::CurrentContext(options_); }
   [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
+  [[nodiscard]] HotKeys& hot_ranges() { return hot_ranges_; }
   [[nodiscard]] LockQueues& lock_queues() { return lock_queues_; }
   void Learn(const Ring& ring) { caller_.Learn(ring); }
 
@@ -179,6 +180,7 @@ class Core {
   const std::shared_ptr<Discovery> discovery_;
   Caller caller_;
   HotKeys hot_keys_;
+  HotKeys hot_ranges_;  // It has their starts.
   LockQueues lock_queues_;
   std::atomic<int> shareable_calls_ = 0;  // In flight, on either path.
   std::atomic<Deadline> pages_alone_until_ = Deadline::min();

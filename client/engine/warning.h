@@ -10,7 +10,7 @@
 
 namespace kvd::client {
 
-// `waiter`: "a lock" or "a watch".
+// `waiter` is the subject of a sentence, such as "a lock".
 inline void WarnNeverReached(const std::string& waiter, const Error& cause) {
   const std::string line = "kvd: " + waiter +
                            " has not reached any node yet, and goes on waiting: " + cause.message +

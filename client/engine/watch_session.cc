@@ -9,7 +9,6 @@
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
 #include "client/engine/warning.h"
-#include "client/engine/write_ids.h"
 #include "client/net/fork.h"
 
 namespace kvd::client {
@@ -20,8 +19,6 @@ constexpr Duration kMostProgress = std::chrono::hours(1);
 constexpr Duration kLongestStateInterval = std::chrono::seconds(10);
 constexpr Duration kLeastSilence = std::chrono::seconds(3);
 constexpr Duration kConnectWithin = std::chrono::seconds(2);
-constexpr Duration kFirstWatchPause = std::chrono::milliseconds(50);
-constexpr Duration kLongestWatchPause = std::chrono::seconds(1);
 
 // A call that has lasted this long ends an outage, even if it is still catching up.
 constexpr Duration kSteadyAfter = std::chrono::seconds(5);
@@ -54,12 +51,11 @@ WatchStream::Assembly AssemblyFor(const WatchOptions& options) {
                                            : WatchStream::Assembly::kJoin;
 }
 
-// Whether another node, or the same one later, may serve the watch.
-bool MayPass(const Error& error) {
+}  // namespace
+
+bool MayPassForWatch(const Error& error) {
   return IsOutage(error) || error.kind == ErrorKind::kFault || error.reason == Reason::kDataDamaged;
 }
-
-}  // namespace
 
 WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<ClusterGuard> guard,
                            WatchedKeys keys, WatchOptions options, Duration timeout,
@@ -72,7 +68,6 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
       assembly_(AssemblyFor(options)),
       invalid_(WhyInvalid(keys, options)),
       filter_(keys, options),
-      random_(DrawClientNumber()),
       most_silence_(least_silence_) {
   request_.set_prefix(std::move(keys.prefix));
   request_.set_key(std::move(keys.key).value_or(""));
@@ -87,19 +82,24 @@ WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<
   request_.set_progress_ms(static_cast<uint32_t>(Milliseconds(options.progress)));
 }
 
-Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
+Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until,
+                                                      const std::stop_token& interrupt) {
   if (invalid_) return *invalid_;
   if (IsForkedChild()) return ForkError();
   do {
     std::optional<Error> failure;
     if (called_in_ != guard_->generation()) stream_.reset();
     if (stream_) {
-      auto next = stream_->Next(std::min(until, SteadyNow() + most_silence_ - stream_->silence()));
+      auto next = NextOfStream(until, interrupt);
+      if (interrupt.stop_requested()) {
+        Reconnect();  // The call may have been cancelled.
+        break;
+      }
       if (next.ok() && *next) {
         auto refusal = CheckParts(**next);
         if (!refusal) refusal = filter_.Check(**next);
         if (refusal) {
-          stream_.reset();  // The next call resumes before this update, so it skips no event.
+          Reconnect();  // The next call resumes before this update, so it skips no event.
           return *std::move(refusal);
         }
         OnUpdate(**next);
@@ -114,8 +114,24 @@ Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
     }
     if (failure) failure = OnFailure(*std::move(failure));
     if (failure) return *std::move(failure);
-  } while (SteadyNow() < until);
+  } while (SteadyNow() < until && !interrupt.stop_requested());
   return std::optional<WatchUpdate>();
+}
+
+Result<std::optional<WatchUpdate>> WatchSession::NextOfStream(Deadline until,
+                                                              const std::stop_token& interrupt) {
+  const std::stop_callback cancel(interrupt, [this] { stream_->Cancel(); });
+  return stream_->Next(std::min(until, SteadyNow() + most_silence_ - stream_->silence()));
+}
+
+void WatchSession::Reconnect() {
+  if (!broken_since_) broken_since_ = SteadyNow();
+  stream_.reset();
+}
+
+void WatchSession::StartOver() {
+  Reconnect();
+  request_.clear_resume();
 }
 
 std::optional<Error> WatchSession::Call() {
@@ -173,29 +189,31 @@ std::optional<Error> WatchSession::CheckParts(const WatchUpdate& update) const {
 void WatchSession::OnUpdate(const WatchUpdate& update) {
   if (!update.more) request_.set_resume(update.token);
   most_silence_ = least_silence_;
+  gap_ = {.broken = broken_since_ ? SteadyNow() - *broken_since_ : Duration(),
+          .silent = stream_->TakeLongestSilence()};
+  if (update.caught_up) broken_since_.reset();
   if (!outage_since_ || (!update.caught_up && SteadyNow() - called_at_ < kSteadyAfter)) return;
   outage_since_.reset();
   cause_.reset();
   passed_over_.clear();
-  pause_ = {};
+  backoff_.Reset();
 }
 
 std::optional<Error> WatchSession::OnFailure(Error error) {
   const Deadline now = SteadyNow();
-  if (!outage_since_)
-    outage_since_ = now - (stream_ && error.timed_out ? stream_->silence() : Duration());
+  const Deadline failed_at = now - (stream_ && error.timed_out ? stream_->silence() : Duration());
+  if (!outage_since_) outage_since_ = failed_at;
+  if (!broken_since_) broken_since_ = failed_at;
   if (stream_) {
     passed_over_.insert(stream_->connection()->endpoint);
     if (!error.reason) endpoints_->Forget(stream_->connection());
   }
-  // The pause is drawn, so that the watchers of a node that has failed do not all return at once.
   if (!stream_ || endpoints_->endpoints().Except(passed_over_).empty()) {
     passed_over_.clear();
-    pause_ = std::clamp(2 * pause_, kFirstWatchPause, kLongestWatchPause);
-    call_at_ = now + pause_ / 100 * static_cast<int64_t>(random_.Between(50, 100));
+    call_at_ = now + backoff_.NextPause();
   }
   stream_.reset();
-  if (!MayPass(error)) return error;
+  if (!MayPassForWatch(error)) return error;
   if (timeout_ == Duration::zero() && !cause_ && called_at_ == Deadline()) {
     WarnNeverReached("a watch", error);
   }

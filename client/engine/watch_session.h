@@ -8,16 +8,21 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stop_token>
 
 #include "client/engine/cluster_guard.h"
+#include "client/engine/watch_backoff.h"
 #include "client/engine/watch_filter.h"
+#include "client/engine/watch_gap.h"
 #include "client/engine/watch_stream.h"
 #include "client/net/failover.h"
 #include "client/result.h"
 #include "client/watch.h"
-#include "common/random.h"
 
 namespace kvd::client {
+
+// Whether another node, or the same one later, may serve a watch that has failed with `error`.
+[[nodiscard]] bool MayPassForWatch(const Error& error);
 
 class WatchSession {
  public:
@@ -25,10 +30,24 @@ class WatchSession {
   WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<ClusterGuard> guard,
                WatchedKeys keys, WatchOptions options, Duration timeout, bool accepts_parts);
 
-  // As Watcher::NextWithin().
-  Result<std::optional<WatchUpdate>> Next(Deadline until);
+  // Also asks for the events of the log that the key names. Call it before Next().
+  void IncludeEvents() { request_.set_with_events(true); }
+
+  // As Watcher::NextWithin(). A stop request for `interrupt` makes it return nullopt early.
+  Result<std::optional<WatchUpdate>> Next(Deadline until, const std::stop_token& interrupt = {});
+
+  // Ends the current call. The next one resumes behind the last update.
+  void Reconnect();
+
+  // Likewise, but the next call begins with the state. REQUIRES: the option `restarts` is set.
+  void StartOver();
+
+  // What came before the last update.
+  [[nodiscard]] const WatchGap& gap() const { return gap_; }
 
  private:
+  Result<std::optional<WatchUpdate>> NextOfStream(Deadline until, const std::stop_token& interrupt);
+
   // Each returns an error that ends the current attempt, or nullopt.
   [[nodiscard]] std::optional<Error> Call();
   [[nodiscard]] std::optional<Error> CheckCluster(const Connection& at);
@@ -49,7 +68,6 @@ class WatchSession {
   std::optional<Error> invalid_;  // Why no node would accept the request.
   WatchFilter filter_;
   v1::WatchRequest request_;
-  Random random_;
 
   std::optional<WatchStream> stream_;
   uint64_t called_in_ = 0;  // The guard's generation.
@@ -57,9 +75,11 @@ class WatchSession {
   Duration most_silence_;
   std::set<size_t> passed_over_;
   Deadline call_at_ = {};  // When to call again after all endpoints have failed.
-  Duration pause_{};
-  std::optional<Deadline> outage_since_;
-  std::optional<Error> cause_;  // The most telling error of the outage.
+  WatchBackoff backoff_;
+  std::optional<Deadline> broken_since_;  // Unset while a call has caught up.
+  WatchGap gap_;
+  std::optional<Deadline> outage_since_;  // When the outage began, or was last reported.
+  std::optional<Error> cause_;            // The most telling error of the outage.
 };
 
 }  // namespace kvd::client

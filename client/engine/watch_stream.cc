@@ -1,5 +1,6 @@
 #include "client/engine/watch_stream.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -64,7 +65,7 @@ Result<std::optional<WatchUpdate>> WatchStream::Next(Deadline until) {
       pending_ = Pending::kFinish;
       reader_->Finish(&status_, this);
     } else if (done == Pending::kRead) {
-      silence_ = {};
+      longest_silence_ = std::max(longest_silence_, std::exchange(silence_, {}));
       if (!TakeResponse()) return Nonsense("an update", at_->name);
       if (!response_.more() || assembly_ == Assembly::kPieces) return std::optional(TakeUpdate());
       if (assembly_ == Assembly::kMerge) merger_.MergeIfLarge(update_.events);

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "client/engine/event_merger.h"
 #include "client/net/connection.h"
@@ -38,8 +39,15 @@ class WatchStream {
   // Returns the next update, or nullopt at `until`. An error ends the stream.
   Result<std::optional<WatchUpdate>> Next(Deadline until);
 
+  // Ends the call, so that Next() fails soon. Unlike the other methods, any thread may call this.
+  void Cancel() { context_.TryCancel(); }
+
   // How long Next() has waited since the last response.
   [[nodiscard]] Duration silence() const { return silence_; }
+
+  // Returns the longest wait for a response since this was last called.
+  [[nodiscard]] Duration TakeLongestSilence() { return std::exchange(longest_silence_, {}); }
+
   [[nodiscard]] const std::shared_ptr<Connection>& connection() const { return at_; }
 
  private:
@@ -62,6 +70,7 @@ class WatchStream {
   WatchUpdate update_;
   EventMerger merger_;
   Duration silence_{};
+  Duration longest_silence_{};
 };
 
 }  // namespace kvd::client

@@ -20,7 +20,7 @@ target_link_libraries(kvd_library
 set(headers
   client/activity.h client/admin.h client/answers.h client/change.h client/client.h client/error.h client/expiry.h
   client/attempt.h client/lock.h client/mirror.h client/partition_reader.h client/pipeline.h
-  client/parts.h client/request_id.h client/session.h client/snapshot.h
+  client/event_log.h client/parts.h client/request_id.h client/session.h client/snapshot.h
   client/result.h client/scan.h client/transaction.h client/verification.h client/watch.h
   common/check.h common/clock.h common/copy_claim.h common/hash.h common/key_placement.h
   common/log.h common/parts.h common/random.h common/refusal.h common/types.h common/uuid.h

@@ -1,43 +1,48 @@
 #include "client/mirror.h"
 
 #include <chrono>
+#include <stop_token>
 #include <thread>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/synchronization/notification.h"
 #include "client/api/boot_time.h"
 #include "client/codec/decode.h"
+#include "client/codec/lock_value.h"
+#include "client/codec/own_errors.h"
 #include "client/engine/core.h"
 #include "client/engine/warning.h"
+#include "client/engine/watch_session.h"
+#include "client/mirror/mirror_syncs.h"
 #include "client/mirror/mirror_table.h"
+#include "client/mirror/outage_hold.h"
 #include "client/net/fork.h"
-#include "client/watch.h"
 
 namespace kvd::client {
 
 class MirrorCore {
  public:
-  MirrorCore(Client client, std::string prefix, MirrorOptions options)
-      : client_(std::move(client)),
-        keys_{std::move(prefix)},
+  MirrorCore(std::shared_ptr<Core> core, std::string prefix, MirrorOptions options)
+      : core_(std::move(core)),
         options_(std::move(options)),
-        watcher_(client_, keys_, {.atomic = options_.atomic, .restarts = true}),
+        watch_(core_->EndpointsForWatch(), core_->guard(), {std::move(prefix)},
+               {.progress = kProgress, .atomic = options_.atomic, .restarts = true},
+               core_->timeout(), core_->accepts_parts()),
         table_(options_.atomic) {}
 
   ~MirrorCore() {
-    stopping_.Notify();
+    syncs_.Close();
     if (thread_.joinable()) thread_.join();
   }
 
   // Reads the first state, and then starts the thread.
   std::optional<Error> Start() {
     for (bool caught_up = false; !caught_up;) {
-      auto update = watcher_.Next();
+      auto update = watch_.Next(Deadline::max());
       if (!update.ok()) return update.error();
-      caught_up = update->caught_up;
-      Apply(*std::move(update));
+      caught_up = (*update)->caught_up;
+      Apply(**std::move(update));
     }
     thread_ = std::thread([this] { Follow(); });
     return std::nullopt;
@@ -58,16 +63,38 @@ class MirrorCore {
     return TimeSinceBoot() - current_at_;
   }
 
+  Result<std::monostate> Sync(CallOptions options) {
+    if (IsForkedChild()) return ForkError();
+    if (std::this_thread::get_id() == thread_.get_id()) {
+      return BadRequest(
+          "a callback of a mirror cannot wait for that mirror; call Sync() on another thread");
+    }
+    return syncs_.Await(options.timeout.value_or(core_->timeout()));
+  }
+
  private:
+  static constexpr Duration kProgress = std::chrono::seconds(1);
+
+  // What the callbacks have to be told once the lock is released.
+  struct Report {
+    MirrorTable::Changes changes;
+    MirrorChanges updated;
+  };
+
   void Follow() {
     constexpr Duration kLookEvery = std::chrono::milliseconds(100);
-    while (!stopping_.HasBeenNotified()) {
-      auto update = watcher_.NextWithin(kLookEvery);
+    while (const auto turn = syncs_.NextTurn()) {
+      if (turn->needs_new_watch) watch_.Reconnect();
+      auto update = watch_.Next(std::chrono::steady_clock::now() + kLookEvery, turn->interrupt);
       if (!update.ok()) {
         OnError(update.error());
       } else if (*update) {
-        Apply(**std::move(update));
+        const bool caught_up = (*update)->caught_up;
+        const bool ends_hold = caught_up && syncs_.IsAwaited();
+        Apply(**std::move(update), ends_hold);
+        if (caught_up) syncs_.OnCaughtUp();
       }
+      if (is_holding_ && !hold_.AwaitedUpTo(TimeSinceBoot())) ShowHeld();
     }
   }
 
@@ -80,41 +107,81 @@ class MirrorCore {
       if (!options_.on_error && !std::exchange(has_warned_, true)) WarnMirrorIsStale(error);
     }
     if (options_.on_error) options_.on_error(error);
-    if (!IsOutage(error)) stopping_.WaitForNotificationWithTimeout(absl::Seconds(2));
+    syncs_.OnError(error);
+    if (!IsOutage(error)) syncs_.Pause(std::chrono::seconds(2));
   }
 
   void BeginAnew() ABSL_LOCKS_EXCLUDED(mu_) {
-    watcher_ = Watcher(client_, keys_, {.atomic = options_.atomic, .restarts = true});
+    watch_.StartOver();
     const absl::MutexLock lock(&mu_);
     table_.BeginAnew();
   }
 
-  void Apply(WatchUpdate update) ABSL_LOCKS_EXCLUDED(mu_) {
+  void Apply(WatchUpdate update, bool ends_hold = false) ABSL_LOCKS_EXCLUDED(mu_) {
     if (update.caught_up) has_warned_ = false;
-    const bool is_current =
-        update.caught_up && std::exchange(as_of_, update.as_of_ms) != update.as_of_ms;
-    MirrorTable::Changes changes;
-    MirrorChanges updated;
+    const Duration now = TimeSinceBoot();
+    if (update.caught_up && std::exchange(as_of_, update.as_of_ms) != update.as_of_ms) {
+      followed_at_ = now;
+    }
+    hold_.OnUpdate(update, watch_.gap(), is_holding_, now);
+    const std::optional<UnixMillis> awaited = hold_.AwaitedUpTo(now);
+    Report report;
     {
       const absl::MutexLock lock(&mu_);
-      table_.Apply(std::move(update), options_.on_change ? &changes : nullptr,
-                   options_.on_update ? &updated : nullptr);
-      if (is_current) current_at_ = TimeSinceBoot();
+      if (!awaited && !is_holding_) {
+        table_.Apply(std::move(update), ChangesOf(report), UpdatedOf(report));
+      } else {
+        table_.Stage(std::move(update));
+        is_holding_ = awaited && table_.LacksKeyExpiringBy(*awaited);
+        // A sync that finds no key missing leaves the hold in force for those that expire next.
+        if (is_holding_ && !ends_hold) return;
+        if (std::exchange(is_holding_, false)) hold_.End();
+        table_.ShowStaged(ChangesOf(report), UpdatedOf(report));
+      }
+      current_at_ = followed_at_;
     }
-    for (const auto& [key, entry] : changes) options_.on_change(key, entry);
-    if (!updated.empty()) options_.on_update(updated);
+    Tell(report);
   }
 
-  const Client client_;
-  const WatchedKeys keys_;
+  void ShowHeld() ABSL_LOCKS_EXCLUDED(mu_) {
+    is_holding_ = false;
+    Report report;
+    {
+      const absl::MutexLock lock(&mu_);
+      table_.ShowStaged(ChangesOf(report), UpdatedOf(report));
+      current_at_ = followed_at_;
+    }
+    Tell(report);
+  }
+
+  MirrorTable::Changes* ChangesOf(Report& report) const {
+    return options_.on_change ? &report.changes : nullptr;
+  }
+
+  MirrorChanges* UpdatedOf(Report& report) const {
+    return options_.on_update ? &report.updated : nullptr;
+  }
+
+  void Tell(const Report& report) const {
+    for (const auto& [key, entry] : report.changes) options_.on_change(key, entry);
+    if (!report.updated.empty()) options_.on_update(report.updated);
+  }
+
+  const std::shared_ptr<Core> core_;
   const MirrorOptions options_;
-  Watcher watcher_;
+  MirrorSyncs syncs_;
+
+  // Only the thread that follows uses these members.
+  WatchSession watch_;
+  OutageHold hold_{kProgress};
+  bool is_holding_ = false;  // The table has updates that it does not show yet.
   UnixMillis as_of_ = 0;
+  Duration followed_at_ = TimeSinceBoot();  // When `as_of_` last changed.
   bool has_warned_ = false;  // True if a warning was printed since the mirror last caught up.
+
   mutable absl::Mutex mu_;
   MirrorTable table_ ABSL_GUARDED_BY(mu_);
-  Duration current_at_ ABSL_GUARDED_BY(mu_) = TimeSinceBoot();
-  absl::Notification stopping_;
+  Duration current_at_ ABSL_GUARDED_BY(mu_) = followed_at_;  // Likewise, for the shown state.
   std::thread thread_;
 };
 
@@ -126,8 +193,7 @@ Mirror::~Mirror() {
 }
 
 Result<Mirror> Mirror::Open(const Client& client, std::string prefix, MirrorOptions options) {
-  auto core =
-      std::make_unique<MirrorCore>(Client(client.core_), std::move(prefix), std::move(options));
+  auto core = std::make_unique<MirrorCore>(client.core_, std::move(prefix), std::move(options));
   if (auto error = core->Start()) return *std::move(error);
   return Mirror(std::move(core));
 }
@@ -138,6 +204,15 @@ std::optional<Entry> Mirror::Get(std::string_view key) const {
 
 std::map<std::string, Entry> Mirror::All() const {
   return core_->All();
+}
+
+std::optional<std::string> Mirror::LockHolder(std::string_view key) const {
+  const std::optional<Entry> entry = Get(key);
+  return entry ? std::optional(HolderOfLockValue(entry->value)) : std::nullopt;
+}
+
+Result<std::monostate> Mirror::Sync(CallOptions options) const {
+  return core_->Sync(options);
 }
 
 Duration Mirror::age() const {

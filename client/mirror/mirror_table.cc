@@ -1,9 +1,19 @@
 #include "client/mirror/mirror_table.h"
 
+#include <algorithm>
+
 namespace kvd::client {
 
 void MirrorTable::Apply(WatchUpdate update, Changes* changes, MirrorChanges* updated) {
-  const Notes notes{changes, updated};
+  Change(std::move(update), {changes, /*keeps_before=*/updated != nullptr});
+  ShowStaged(nullptr, updated);
+}
+
+void MirrorTable::Stage(WatchUpdate update) {
+  Change(std::move(update), {nullptr, /*keeps_before=*/true});
+}
+
+void MirrorTable::Change(WatchUpdate update, Notes notes) {
   Keys restarted;  // These are gone unless a put follows.
   for (WatchEvent& event : update.events) {
     if (event.kind == WatchEvent::Kind::kPut) {
@@ -12,6 +22,9 @@ void MirrorTable::Apply(WatchUpdate update, Changes* changes, MirrorChanges* upd
       Put(std::move(event), notes);
     } else if (event.kind != WatchEvent::Kind::kRestart) {
       Erase(event.key, notes);
+      if (event.kind == WatchEvent::Kind::kDeleted && !event.catching_up) {
+        vanished_.erase(event.key);
+      }
     } else {
       for (auto at = by_partition_.lower_bound({event.partition, event.key});
            at != by_partition_.end() && at->first == event.partition &&
@@ -26,7 +39,6 @@ void MirrorTable::Apply(WatchUpdate update, Changes* changes, MirrorChanges* upd
   if (update.as_of_ms != 0) as_of_ = update.as_of_ms;
   for (const auto& [partition, time] : update.times_ms) times_[partition] = time;
   EraseExpired(notes);
-  if (updated != nullptr) KeepDifferences(*updated);
 }
 
 void MirrorTable::EraseExpired(Notes notes) {
@@ -38,17 +50,43 @@ void MirrorTable::EraseExpired(Notes notes) {
   }
 }
 
-void MirrorTable::KeepDifferences(MirrorChanges& before) const {
-  for (auto at = before.begin(); at != before.end();) {
-    auto& [key, entry] = *at;
+bool MirrorTable::LacksKeyExpiringBy(UnixMillis time) const {
+  const auto is_awaited = [&](std::string_view key) {
+    const Held* shown = FindShown(key);
+    return shown != nullptr && shown->expires_at != 0 && shown->expires_at <= time;
+  };
+  if (std::ranges::any_of(vanished_, is_awaited)) return true;
+  if (is_atomic_) return false;
+  // The newest state may also hide keys that it still has.
+  for (auto at = by_expiry_.begin(); at != by_expiry_.end();) {
+    const auto& [partition, expires_at, key] = *at;
+    if (expires_at > as_of_) {
+      at = by_expiry_.lower_bound({PartitionId{partition.value + 1}, 0, ""});
+    } else if (is_awaited(key)) {
+      return true;
+    } else {
+      ++at;
+    }
+  }
+  return false;
+}
+
+void MirrorTable::ShowStaged(Changes* changes, MirrorChanges* updated) {
+  for (const auto& [key, before] : before_) {
     const auto found = keys_.find(key);
     const Entry* now = found == keys_.end() ? nullptr : &found->second.entry;
-    const bool is_same = entry && now != nullptr
-                             ? entry->value == now->value && entry->root == now->root
-                             : !entry && now == nullptr;
-    if (!is_same) entry = now == nullptr ? std::nullopt : std::optional(*now);
-    at = is_same ? before.erase(at) : std::next(at);
+    if (!before && now == nullptr) continue;
+    const auto entry = [&] { return now == nullptr ? std::nullopt : std::optional(*now); };
+    const bool has_same_value = before && now != nullptr && before->entry.value == now->value &&
+                                before->entry.root == now->root;
+    if (updated != nullptr && !has_same_value) updated->emplace_hint(updated->end(), key, entry());
+    if (changes != nullptr && (!has_same_value || before->entry.version != now->version)) {
+      changes->emplace_back(key, entry());
+    }
   }
+  before_.clear();
+  vanished_.clear();
+  shown_as_of_ = as_of_;
 }
 
 void MirrorTable::BeginAnew() {
@@ -65,12 +103,11 @@ void MirrorTable::Put(WatchEvent event, Notes notes) {
     by_partition_.erase({held.partition, key});
     by_partition_.emplace(event.partition, key);
   }
-  if (is_atomic_) {
-    by_expiry_.erase({held.partition, held.expires_at, key});
-    if (event.expires_at_ms != 0) by_expiry_.emplace(event.partition, event.expires_at_ms, key);
-  }
-  if (notes.before != nullptr) {
-    notes.before->try_emplace(key, is_new ? std::nullopt : std::optional(std::move(held.entry)));
+  by_expiry_.erase({held.partition, held.expires_at, key});
+  if (event.expires_at_ms != 0) by_expiry_.emplace(event.partition, event.expires_at_ms, key);
+  if (notes.keeps_before) {
+    before_.try_emplace(key, is_new ? std::nullopt : std::optional(std::move(held)));
+    vanished_.erase(key);
   }
   held = {{std::move(event.value), event.version, event.has_parts, std::move(event.root)},
           event.expires_at_ms,
@@ -83,21 +120,34 @@ void MirrorTable::Erase(const std::string& key, Notes notes) {
   if (found == keys_.end()) return;
   by_partition_.erase({found->second.partition, key});
   by_expiry_.erase({found->second.partition, found->second.expires_at, key});
-  if (notes.before != nullptr) notes.before->try_emplace(key, std::move(found->second.entry));
+  if (notes.keeps_before) {
+    before_.try_emplace(key, std::move(found->second));
+    vanished_.insert(key);
+  }
   keys_.erase(found);
   if (notes.changes != nullptr) notes.changes->emplace_back(key, std::nullopt);
 }
 
-std::optional<Entry> MirrorTable::Get(std::string_view key) const {
+const MirrorTable::Held* MirrorTable::FindShown(std::string_view key) const {
+  if (const auto before = before_.find(key); before != before_.end()) {
+    return before->second && IsShown(*before->second) ? &*before->second : nullptr;
+  }
   const auto found = keys_.find(key);
-  if (found == keys_.end() || !IsShown(found->second)) return std::nullopt;
-  return found->second.entry;
+  return found != keys_.end() && IsShown(found->second) ? &found->second : nullptr;
+}
+
+std::optional<Entry> MirrorTable::Get(std::string_view key) const {
+  const Held* shown = FindShown(key);
+  return shown == nullptr ? std::nullopt : std::optional(shown->entry);
 }
 
 std::map<std::string, Entry> MirrorTable::All() const {
   std::map<std::string, Entry> all;
   for (const auto& [key, held] : keys_) {
-    if (IsShown(held)) all.emplace_hint(all.end(), key, held.entry);
+    if (IsShown(held) && !before_.contains(key)) all.emplace_hint(all.end(), key, held.entry);
+  }
+  for (const auto& [key, held] : before_) {
+    if (held && IsShown(*held)) all.emplace(key, held->entry);
   }
   return all;
 }

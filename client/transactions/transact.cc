@@ -41,22 +41,27 @@ Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>&
                                         CallOptions options) const {
   const TimeLimit limit(options.timeout.value_or(core_->timeout()));
   Reservation reservation(*core_, limit);
-  std::vector<std::string> to_prefetch;
+  TransactionRun::Expected expected;
   for (int runs = 1;; ++runs) {
     const Duration began = limit.elapsed();
     TransactionRun run(*core_, limit, reservation);
-    Result<TransactAnswer> answer = run.Execute(function, to_prefetch);
+    Result<TransactAnswer> answer = run.Execute(function, expected);
     if (!answer.ok() || answer->written()) return answer;
 
     // Reads that could not be confirmed are repeated as one read, which needs no confirmation. If
     // that does not help, the function chooses keys by what it reads, and has to reserve them.
-    // Neither helps against a conflict in a range, so the keys are released for the pause.
     const bool only_rereads = !answer->range_failed && !run.has_sent_commit() && runs == 1;
-    const bool reserves = !answer->range_failed && !only_rereads && reservation.is_possible();
-    if (answer->range_failed) run.Release();
-    to_prefetch.clear();
-    if (reserves || !run.has_sent_commit()) to_prefetch = run.ReadKeys();
-    if (reserves) reservation.OnConflict(to_prefetch);
+    const bool reserves = answer->range_failed ? reservation.is_possible_for_ranges()
+                                               : !only_rereads && reservation.is_possible();
+    expected = {};
+    if (reserves || !run.has_sent_commit()) expected.keys = run.ReadKeys();
+    if (reserves) reservation.OnConflict(expected.keys);
+    if (answer->range_failed && reserves) {
+      expected.ranges = run.scanned_ranges();
+      reservation.OnRangeFailed(expected.ranges);
+    } else if (answer->range_failed) {
+      run.Release();  // Keys do not help against a conflict in a range, so they are free meanwhile.
+    }
     if (only_rereads && limit.Allows(Retry::kLeastTime)) continue;
 
     // A run that reserves waits for its turn at the nodes instead.
@@ -64,7 +69,7 @@ Result<TransactAnswer> Client::Transact(const std::function<void(Transaction&)>&
     const Duration pause = reserves ? Duration::zero() : PauseAfterConflict(runs, took);
     // A commit that is cut short would have an unknown outcome.
     if (!limit.Allows(pause + 2 * took + Retry::kLeastTime)) {
-      if (run.has_sent_commit() && !answer->range_failed) run.Release();
+      run.Release();
       return TooManyConflicts(*answer, runs);
     }
     std::this_thread::sleep_for(pause);

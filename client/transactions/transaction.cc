@@ -18,8 +18,8 @@ Result<std::vector<std::optional<std::string>>> Transaction::GetMany(
     const std::vector<std::string>& keys) {
   std::vector<std::string> stored;
   for (const std::string& key : keys) {
-    const auto own = run_.written_.find(key);
-    if (own == run_.written_.end() || IsIncrement(own->second)) stored.push_back(key);
+    const auto own = run_.effects_.written.find(key);
+    if (own == run_.effects_.written.end() || IsIncrement(own->second)) stored.push_back(key);
   }
   if (!run_.error_) run_.error_ = run_.Read(stored);
   if (run_.error_) return *run_.error_;
@@ -33,8 +33,8 @@ Result<std::vector<std::optional<std::string>>> Transaction::GetMany(
 }
 
 Result<std::optional<std::string>> Transaction::ValueOf(const std::string& key) const {
-  const auto own = run_.written_.find(key);
-  const bool is_written = own != run_.written_.end();
+  const auto own = run_.effects_.written.find(key);
+  const bool is_written = own != run_.effects_.written.end();
   if (is_written && !IsIncrement(own->second)) return own->second.value;
   const std::optional<Entry>& entry = *run_.Seen(key);
   auto value = entry ? std::optional(entry->value) : std::nullopt;
@@ -65,18 +65,18 @@ Result<uint64_t> Transaction::DeleteRange(const KeyRange& range) {
 }
 
 void Transaction::Put(std::string_view key, std::string_view value, Expiry expiry) {
-  run_.written_[std::string(key)] = {
+  run_.effects_.written[std::string(key)] = {
       .key = std::string(key), .value = std::string(value), .expiry = expiry};
 }
 
 void Transaction::Delete(std::string_view key) {
-  run_.written_[std::string(key)] = {.key = std::string(key)};
+  run_.effects_.written[std::string(key)] = {.key = std::string(key)};
 }
 
 void Transaction::Increment(std::string_view key, int64_t by) {
   const BatchItem nothing{
       .key = std::string(key), .action = BatchItem::Action::kIncrement, .by = 0};
-  BatchItem& item = run_.written_.try_emplace(nothing.key, nothing).first->second;
+  BatchItem& item = run_.effects_.written.try_emplace(nothing.key, nothing).first->second;
   const auto sum = SumOf(key, IsIncrement(item) ? std::to_string(item.by) : item.value, by);
   if (!sum.ok()) return run_.Fail(sum.error());
   if (IsIncrement(item)) {
@@ -86,15 +86,24 @@ void Transaction::Increment(std::string_view key, int64_t by) {
   }
 }
 
+void Transaction::Append(std::string_view log, std::string_view value, Expiry expiry) {
+  run_.effects_.appended.push_back({.key = std::string(log),
+                                    .value = std::string(value),
+                                    .expiry = expiry,
+                                    .action = BatchItem::Action::kAppend});
+}
+
 void Transaction::Require(const Lock& lock) {
   const BatchItem guard = lock.guard();
-  const auto required = run_.locks_.try_emplace(guard.key, guard.if_value.value_or("")).first;
+  const auto required =
+      run_.effects_.locks.try_emplace(guard.key, guard.if_value.value_or("")).first;
   // Of two locks with the same key, at most one is held.
   if (required->second != guard.if_value) run_.Fail(LockLost(guard.key));
 }
 
 void Transaction::Discard() {
-  run_.written_.clear();
+  run_.effects_.written.clear();
+  run_.effects_.appended.clear();
 }
 
 }  // namespace kvd::client

@@ -16,10 +16,6 @@
 namespace kvd::client {
 namespace {
 
-Version VersionOf(const std::optional<Entry>& entry) {
-  return entry ? entry->version : 0;
-}
-
 std::string WhatOf(const std::exception_ptr& thrown) {
   try {
     std::rethrow_exception(thrown);
@@ -76,9 +72,12 @@ Error LockLost(const std::string& key) {
 }
 
 Result<TransactAnswer> TransactionRun::Execute(const std::function<void(Transaction&)>& function,
-                                               const Keys& expected) {
+                                               const Expected& expected) {
+  reservation_.BeginRun();
   // If the values are too large for one read, the function reads them in its own steps.
-  if (auto error = Fetch(expected, prefetched_); error && IsOutage(*error)) return *error;
+  if (auto error = Fetch(expected.keys, expected.ranges, prefetched_); error && IsOutage(*error)) {
+    return *error;
+  }
   Transaction transaction(*this);
   if (const auto thrown = Catch([&] { function(transaction); })) {
     auto confirmed = ConfirmAndRelease();
@@ -87,11 +86,12 @@ Result<TransactAnswer> TransactionRun::Execute(const std::function<void(Transact
     return confirmed;
   }
   if (error_) return EndWithError(*error_);
-  return written_.empty() ? EndWithoutWrites() : Commit();
+  return effects_.writes() ? Commit() : EndWithoutWrites();
 }
 
 void TransactionRun::Release() {
-  if (moments_ > 0 && !reservation_.token().empty()) (void)reservation_.Release(FetchedKeys());
+  if (reservation_.token().empty() || std::exchange(has_released_, true)) return;
+  (void)reservation_.Release(FetchedKeys());
 }
 
 TransactionRun::Keys TransactionRun::ReadKeys() const {
@@ -110,7 +110,7 @@ TransactionRun::Keys TransactionRun::FetchedKeys() const {
 
 const std::optional<Entry>* TransactionRun::Seen(const std::string& key) const {
   const auto read = read_.find(key);
-  return read != read_.end() ? &read->second : scanned_.Find(key);
+  return read != read_.end() ? &read->second.entry : scanned_.Find(key);
 }
 
 // A refused scan leaves no stamps, so a range that keeps changing cannot delay the refusal.
@@ -118,9 +118,10 @@ Result<std::vector<ScanEntry>> TransactionRun::Scan(const KeyRange& range,
                                                     const TransactionScanOptions& options,
                                                     uint64_t most) {
   if (options.limit == 0) return BadRequest("a scan of 0 entries is asked for; ask for 1 or more");
+  if (auto error = reservation_.BeforeScan(range)) return *std::move(error);
   const auto pages = FetchPages(range, options);
   if (!pages.ok()) return pages.error();
-  auto entries = WithOwnWrites(pages->entries, range, options, written_);
+  auto entries = WithOwnWrites(pages->entries, range, options, effects_.written);
   if (entries.ok() && entries->size() > most) {
     return BadRequest(fmt::format(
         "the range to delete has more than {} keys, which is the limit of a transaction; nothing "
@@ -128,12 +129,14 @@ Result<std::vector<ScanEntry>> TransactionRun::Scan(const KeyRange& range,
         most));
   }
   scanned_.Add(range, options, *pages);
+  asked_ranges_.push_back(range);
+  if (!options.reverse || pages->is_complete) checked_ranges_.push_back(range);
   return entries;
 }
 
 Result<StampedPages> TransactionRun::FetchPages(const KeyRange& range,
                                                 const TransactionScanOptions& options) {
-  const uint64_t needed = StoredKeysNeeded(range, options.limit, written_);
+  const uint64_t needed = StoredKeysNeeded(range, options.limit, effects_.written);
   ScanOptions next{.want = options.keys_only ? Want::kKeys : Want::kValues,
                    .max_bytes = kMaxPageBytes,
                    .reverse = options.reverse,
@@ -165,19 +168,22 @@ std::optional<Error> TransactionRun::Read(const Keys& keys) {
     read_.insert(prefetched_.extract(key));
     if (!read_.contains(key)) unknown.push_back(key);
   }
-  if (auto error = Fetch(unknown, read_)) return error;
+  if (auto error = Fetch(unknown, {}, read_)) return error;
   for (const std::string& key : keys) {
     if (const auto& entry = *Seen(key); entry && entry->has_parts) return NoSingleValue(key);
   }
   return std::nullopt;
 }
 
-std::optional<Error> TransactionRun::Fetch(const Keys& keys, Entries& into) {
-  if (keys.empty()) return std::nullopt;
-  auto answers = reservation_.Read(keys);
+std::optional<Error> TransactionRun::Fetch(const Keys& keys, const KeyRanges& ranges,
+                                           KeyReads& into) {
+  auto answers = reservation_.Read(keys, ranges);
   if (!answers.ok()) return answers.error();
-  ++moments_;
-  for (size_t i = 0; i < keys.size(); ++i) into.emplace(keys[i], std::move((*answers)[i].entry));
+  if (!keys.empty()) ++moments_;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    GetAnswer& get = (*answers)[i];
+    into.emplace(keys[i], KeyRead{std::move(get.entry), get.expires.has_value()});
+  }
   return std::nullopt;
 }
 
@@ -199,7 +205,7 @@ Result<TransactAnswer> TransactionRun::EndWithError(const Error& error) {
 Result<TransactAnswer> TransactionRun::EndWithoutWrites() {
   auto confirmed = ConfirmAndRelease();
   if (!confirmed.ok()) return confirmed;
-  for (const auto& [key, value] : locks_) {
+  for (const auto& [key, value] : effects_.locks) {
     const auto get = core_.Execute<GetAnswer>(
         AcceptingParts(Op::Get(key, /*omit_value=*/false, {limit_.left()})));
     if (!get.ok()) return get.error();
@@ -222,6 +228,7 @@ Result<TransactAnswer> TransactionRun::Commit() {
     if (error.kind == ErrorKind::kOutcomeUnknown) return WithCommit(error, *op);
     return error.kind == ErrorKind::kRefused ? EndWithError(error) : answer;
   }
+  if (answer->written()) reservation_.OnCommitted(checked_ranges_);
   if (answer->written() || answer->range_failed || !IsLostLock(answer->failed_key)) return answer;
   Release();
   return LockLost(answer->failed_key);
@@ -229,25 +236,41 @@ Result<TransactAnswer> TransactionRun::Commit() {
 
 // Ends a run that does not commit. Reports a key that has changed as a failed condition.
 Result<TransactAnswer> TransactionRun::ConfirmAndRelease() {
-  if (!scanned_.stamps().empty()) return ConfirmScans();
+  if (!scanned_.stamps().empty()) return ConfirmByChecks();
   if (moments_ <= 1) {
     Release();
     return TransactAnswer{};
   }
+  const auto by_value = [](const auto& read) { return read.second.is_compared_by_value(); };
+  if (std::ranges::none_of(read_, by_value)) return ConfirmByRead(/*omit_values=*/true);
+  // The values of several reads may be too large for one.
+  auto confirmed = ConfirmByRead(/*omit_values=*/false);
+  if (confirmed.ok() || confirmed.error().reason != Reason::kValueTooLarge) return confirmed;
+  return ConfirmByChecks();
+}
+
+Result<TransactAnswer> TransactionRun::ConfirmByRead(bool omit_values) {
   const Keys keys = FetchedKeys();
-  const auto now = reservation_.Release(keys);
+  const auto now = reservation_.Release(keys, omit_values);
   if (!now.ok()) return now.error();
+  has_released_ = true;
   for (size_t i = 0; i < read_.size(); ++i) {
-    const Version version = VersionOf((*now)[i].entry);
-    if (version != VersionOf(read_.at(keys[i]))) return TransactAnswer{version, keys[i], {}};
+    const std::optional<Entry>& entry = (*now)[i].entry;
+    if (!read_.at(keys[i]).IsConfirmedBy(entry)) {
+      return TransactAnswer{entry ? entry->version : 0, keys[i], {}};
+    }
   }
   return TransactAnswer{};
 }
 
 // Even a single page is not of one moment. Checks change nothing, so their outcome is not unknown.
-Result<TransactAnswer> TransactionRun::ConfirmScans() {
+Result<TransactAnswer> TransactionRun::ConfirmByChecks() {
   auto answer = core_.Execute<TransactAnswer>(CommitOp(/*writes=*/false));
-  if (answer.ok() && answer->written()) return TransactAnswer{};
+  if (answer.ok() && answer->written()) {
+    reservation_.OnCommitted(/*checked=*/{});
+    return TransactAnswer{};
+  }
+  if (!answer.ok() && !IsOutage(answer.error())) Release();
   if (answer.ok() || answer.error().kind != ErrorKind::kOutcomeUnknown) return answer;
   return Error{.kind = ErrorKind::kTimedOut,
                .message =
@@ -267,34 +290,21 @@ Result<Op> TransactionRun::CommitOp(bool writes) const {
   return op;
 }
 
-// The written keys come first, because the first key's partition decides the transaction.
-Result<Op> TransactionRun::CommitOp(bool writes, const Entries& also_checked) const {
-  std::vector<BatchItem> items;
-  std::map<std::string_view, size_t> positions;
-  const auto item_of = [&](const std::string& key) -> BatchItem& {
-    const auto [position, is_new] = positions.try_emplace(key, items.size());
-    if (is_new) items.push_back({.key = key, .action = BatchItem::Action::kCheck});
-    return items[position->second];
-  };
-  if (writes) {
-    for (const auto& [key, item] : written_) item_of(key) = item;
-    for (const auto& [key, value] : locks_) item_of(key).if_value = value;
-  }
-  for (const auto& [key, entry] : read_) item_of(key).if_version = VersionOf(entry);
-  for (const auto& [key, entry] : also_checked) {
-    if (!positions.contains(key)) item_of(key).if_version = VersionOf(entry);
-  }
+Result<Op> TransactionRun::CommitOp(bool writes, const KeyReads& unused) const {
+  const auto items = writes ? CommitItems(effects_, read_, unused) : CommitItems({}, read_, unused);
+  if (!items.ok()) return items.error();
   std::vector<std::string> stamps;
   for (const auto& [stamp, keys] : scanned_.stamps()) stamps.push_back(stamp);
-  return Op::Transact(items, {.timeout = limit_.left()}, stamps);
+  return Op::Transact(*items, {.timeout = limit_.left()}, stamps);
 }
 
-// If the function has also read the lock's key, a mere renewal fails that item. The next run tells.
+// If the function has read and written the lock's key, a mere renewal fails that item. So whenever
+// it has read the lock as held, the next run tells.
 bool TransactionRun::IsLostLock(const std::string& failed_key) const {
-  const auto lock = locks_.find(failed_key);
-  if (lock == locks_.end()) return false;
+  const auto lock = effects_.locks.find(failed_key);
+  if (lock == effects_.locks.end()) return false;
   const auto read = read_.find(failed_key);
-  return read == read_.end() || !read->second || read->second->value != lock->second;
+  return read == read_.end() || !read->second.entry || read->second.entry->value != lock->second;
 }
 
 }  // namespace kvd::client

@@ -14,6 +14,8 @@ kvd_test(client_test EXCEPTIONS
           routes_test.cc scan_test.cc seal_test.cc send_window_test.cc translate_test.cc
           shared_call_test.cc transaction_test.cc wait_ready_test.cc write_ids_test.cc
           scanned_ranges_test.cc session_partition_test.cc one_state_test.cc event_merger_test.cc
+          append_test.cc commit_items_test.cc event_picker_test.cc lock_value_test.cc
+          mirror_syncs_test.cc outage_hold_test.cc range_turns_test.cc
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test
@@ -56,6 +58,6 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/settings_test.cc kvctl/ttl_test.cc kvctl/render_event_test.cc kvctl/replicate_test.cc
           kvctl/told_keys_test.cc kvctl/comparison_test.cc kvctl/run_verify_test.cc
           kvctl/undo_journal_test.cc kvctl/run_undo_test.cc kvctl/undo_plan_test.cc
-          kvctl/update_file_test.cc
+          kvctl/update_file_test.cc kvctl/log_order_test.cc
   DEPS kvd::kvctl kvd::version kvd_fake_cluster kvd_proto kvd_test_support
        nlohmann_json::nlohmann_json)

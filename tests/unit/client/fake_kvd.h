@@ -128,7 +128,8 @@ class FakeKvd {
   void SetReserving(Reserving how);
 
   // The atomic reads and transactions since the last call: "read", "reserve", "versions" or
-  // "commit", then the keys and the token. For example "commit a b T".
+  // "commit", then the keys and the token. For example "commit a b T". A reserved range is its
+  // prefix and "*", and "!" stands for `excludes_writers`.
   [[nodiscard]] std::vector<std::string> TakeSteps();
 
   // Reports `node` as down in status and ring.

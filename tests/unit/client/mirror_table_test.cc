@@ -102,5 +102,54 @@ TEST_F(MirrorTableTest, AnAtomicTableKeepsItsStateUntilANewWatchHasCaughtUp) {
   EXPECT_THAT(updated_, ElementsAre(Key("a"), Key("c")));
 }
 
+TEST_F(MirrorTableTest, StagedUpdatesAreShownAsOne) {
+  (void)Apply({{Held("changed"), Held("gone"), Held("renewed"), Held("same")}});
+  table_.Stage({{{WatchEvent::Kind::kExpired, "gone"},
+                 {WatchEvent::Kind::kExpired, "renewed"},
+                 Held("brief"),
+                 Held("new")}});
+  table_.Stage({{{WatchEvent::Kind::kDeleted, "brief"},
+                 {.key = "changed", .value = "w", .version = 2},
+                 {.key = "renewed", .value = "v", .version = 2}}});
+  EXPECT_THAT(table_.All(), ElementsAre(Key("changed"), Key("gone"), Key("renewed"), Key("same")));
+  EXPECT_EQ(table_.Get("changed").value().value, "v");
+  EXPECT_FALSE(table_.Get("new"));
+
+  MirrorTable::Changes changes;
+  MirrorChanges updated;
+  table_.ShowStaged(&changes, &updated);
+  EXPECT_THAT(table_.All(), ElementsAre(Key("changed"), Key("new"), Key("renewed"), Key("same")));
+  EXPECT_THAT(changes, ElementsAre(Key("changed"), Key("gone"), Key("new"), Key("renewed")));
+  EXPECT_THAT(updated, ElementsAre(Key("changed"), Key("gone"), Key("new")));
+}
+
+TEST_F(MirrorTableTest, AnExpiringKeyIsLackingUntilItIsBackOrSomebodyDeletesIt) {
+  table_ = MirrorTable(/*is_atomic=*/true);
+  (void)Apply({{Held("a", 0, 1000), Held("b", 1, 1000), Held("lasting")}});
+  table_.Stage({{{.kind = WatchEvent::Kind::kDeleted, .key = "lasting", .catching_up = true}}});
+  EXPECT_FALSE(table_.LacksKeyExpiringBy(5000));
+
+  table_.Stage({.times_ms = {{{0}, 4000}}});
+  EXPECT_TRUE(table_.LacksKeyExpiringBy(1000));
+  EXPECT_FALSE(table_.LacksKeyExpiringBy(999));
+  table_.Stage({{Held("a", 0, 9000)}});
+  EXPECT_FALSE(table_.LacksKeyExpiringBy(5000));
+
+  table_.Stage({{{.kind = WatchEvent::Kind::kDeleted, .key = "b", .catching_up = true}}});
+  EXPECT_TRUE(table_.LacksKeyExpiringBy(5000));
+  table_.Stage({{Held("b", 1, 9000), {WatchEvent::Kind::kDeleted, "b"}}});
+  EXPECT_FALSE(table_.LacksKeyExpiringBy(5000));
+}
+
+TEST_F(MirrorTableTest, AKeyThatTheNewestTimeHidesIsLacking) {
+  (void)Apply({.events = {Held("late", 0, 9000), Held("a", 1, 1000)}, .as_of_ms = 500});
+  table_.Stage({.as_of_ms = 4000});
+  EXPECT_TRUE(table_.Get("a"));
+  EXPECT_TRUE(table_.LacksKeyExpiringBy(5000));
+  table_.ShowStaged(nullptr, nullptr);
+  EXPECT_FALSE(table_.Get("a"));
+  EXPECT_FALSE(table_.LacksKeyExpiringBy(5000));
+}
+
 }  // namespace
 }  // namespace kvd::client

@@ -37,6 +37,19 @@ class ClientTransactionTest : public ::testing::Test {
     return node_.TakeSteps();
   }
 
+  // Reads a, scans the prefix k, and writes b. Returns what the node was asked.
+  std::vector<std::string> ScanAndPut(int conflicts) {
+    runs_ = 0;
+    const auto function = [&](Transaction& txn) {
+      (void)txn.Get("a");
+      (void)txn.Scan({.prefix = "k"});
+      txn.Put("b", "mine");
+      Interfere("k1", conflicts);
+    };
+    EXPECT_TRUE(client_.Transact(function).ok());
+    return node_.TakeSteps();
+  }
+
   // The error of a transaction whose commit the node has not applied, and not answered.
   Error Unanswered() {
     const auto function = [&](Transaction& txn) {
@@ -144,6 +157,76 @@ TEST_F(ClientTransactionTest, ItCommitsWhereReservingIsDenied) {
   node_.SetReserving(FakeKvd::Reserving::kDenied);
   EXPECT_THAT(Copy(2), ElementsAre("read a", "read b", "commit b a", "reserve a b", "read a b",
                                    "commit b a", "read a", "read b", "commit b a"));
+}
+
+TEST_F(ClientTransactionTest, RangesAreReservedFromAConflictUntilNobodyElseWantsThem) {
+  EXPECT_THAT(ScanAndPut(2),
+              ElementsAre("read a", "commit b a range", "reserve a k*", "commit b a range T",
+                          "reserve a k* ! T", "commit b a range T"));
+  node_.SetReserving(FakeKvd::Reserving::kAlone);
+  EXPECT_THAT(ScanAndPut(0), ElementsAre("reserve a", "reserve k* T", "commit b a range T"));
+  EXPECT_THAT(ScanAndPut(0), ElementsAre("read a", "commit b a range"));
+}
+
+TEST_F(ClientTransactionTest, ARangeIsReleasedUnlessAWrittenCommitHasCheckedIt) {
+  ScanAndPut(1);
+  EXPECT_TRUE(client_.Transact([](Transaction& txn) { (void)txn.Scan({.prefix = "k"}); }).ok());
+  EXPECT_THAT(node_.TakeSteps(), ElementsAre("reserve k*", "commit range", "versions k* T"));
+
+  runs_ = 0;
+  const auto scans_only_once = [&](Transaction& txn) {
+    if (runs_ == 0) (void)txn.Scan({.prefix = "other"});
+    txn.Put("b", "mine");
+    Interfere("other1");
+  };
+  EXPECT_TRUE(client_.Transact(scans_only_once).ok());
+  EXPECT_THAT(node_.TakeSteps(),
+              ElementsAre("commit b range", "reserve other*", "commit b T", "versions other* T"));
+}
+
+TEST_F(ClientTransactionTest, ItCommitsWhereReservingARangeIsDenied) {
+  node_.SetReserving(FakeKvd::Reserving::kDenied);
+  EXPECT_THAT(ScanAndPut(2),
+              ElementsAre("read a", "commit b a range", "reserve a k*", "reserve a", "read a",
+                          "commit b a range", "read a", "commit b a range"));
+}
+
+TEST_F(ClientTransactionTest, ARenewalIsNoConflictButAnotherValueIs) {
+  for (const bool writes : {true, false}) {
+    for (const std::string value : {"first", "second"}) {
+      const WriteOptions expiring{.expiry = Expiry::Ttl(1h)};
+      ASSERT_TRUE(client_.Put("member", "first", expiring).ok());
+      runs_ = 0;
+      const auto function = [&](Transaction& txn) {
+        (void)txn.Get("member");
+        if (++runs_ == 1) (void)client_.Put("member", value, expiring);
+        (void)txn.Get("b");
+        if (writes) txn.Put("b", "mine");
+      };
+      EXPECT_TRUE(client_.Transact(function).ok());
+      EXPECT_EQ(runs_, value == "first" ? 1 : 2) << "writes: " << writes;
+    }
+  }
+}
+
+TEST_F(ClientTransactionTest, ARenewalIsNoConflictIfTheValuesExceedOneRead) {
+  ASSERT_TRUE(client_.Put("member", "first", {.expiry = Expiry::Ttl(1h)}).ok());
+  for (const char* key : {"a", "b"}) ASSERT_TRUE(client_.Put(key, std::string(3 << 20, 'v')).ok());
+  const auto function = [&](Transaction& txn) {
+    for (const char* key : {"member", "a", "b"}) (void)txn.Get(key);
+    if (++runs_ == 1) (void)client_.Touch("member", {.expiry = Expiry::Ttl(1h)});
+  };
+  EXPECT_TRUE(client_.Transact(function).ok());
+  EXPECT_EQ(runs_, 1);
+}
+
+TEST_F(ClientTransactionTest, DiscardDropsAppends) {
+  const auto function = [](Transaction& txn) {
+    txn.Append("{t}/log", "event");
+    txn.Discard();
+  };
+  EXPECT_TRUE(client_.Transact(function).ok());
+  EXPECT_EQ(node_.calls(), 0);
 }
 
 TEST_F(ClientTransactionTest, IncrementsAddUpAndReadOnlyForAGet) {

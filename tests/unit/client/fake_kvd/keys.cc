@@ -138,6 +138,8 @@ grpc::Status FakeKvd::Services::Read(grpc::ServerContext* context, const v1::Rea
   std::string step = request->reserve() ? "reserve" : "read";
   if (request->omit_values()) step = "versions";
   for (const std::string& key : request->keys()) step += " " + key;
+  for (const v1::KeyRange& range : request->ranges()) step += " " + range.prefix() + "*";
+  if (request->excludes_writers()) step += " !";
   if (auto scripted = Scripted(context)) return *scripted;
   NoteStep(step, request->reservation());
   if (auto status = ReadPiece(*request, *response); !status.ok()) return status;

@@ -71,6 +71,8 @@ grpc::Status FakeKvd::Services::AnswerOne(grpc::ServerContext* context,
     case Operation::kRead:
       return AnswerOne(&Services::Read, context, asked.read(), answer.mutable_read(), answer);
     case Operation::kTransact:
+    case Operation::kReadEvents:
+    case Operation::kTrimEvents:
     case Operation::REQUEST_NOT_SET:
       break;
   }
