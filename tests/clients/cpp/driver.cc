@@ -82,6 +82,10 @@ Json RunSteps(client::Transaction& transaction, const Json& steps) {
     if (action == "put") transaction.Put(key, BytesOf(step, "value"), WriteOptionsOf(step).expiry);
     if (action == "delete") transaction.Delete(key);
     if (action == "increment") transaction.Increment(key, std::stoll(step.value("by", "1")));
+    if (action == "append") {
+      transaction.Append(key, BytesOf(step, "value"), WriteOptionsOf(step).expiry);
+    }
+    if (action == "get" && !transaction.Get(key).ok()) break;
     if (action == "delete_prefix" && !transaction.DeleteRange(RangeOf(step)).ok()) break;
     if (action != "scan") continue;
     const auto entries = transaction.Scan(RangeOf(step), {.limit = step.value("limit", UINT64_MAX),
@@ -99,6 +103,39 @@ Json EntriesOf(const client::Mirror& mirror) {
   Json entries = Json::array();
   for (const auto& [key, entry] : mirror.All()) entries.push_back(ToJson(key, entry));
   return {{"entries", entries}};
+}
+
+Result<Json> Events(const Client& client, const Json& request) {
+  client::EventIterator reader(client, BytesOf(request, "key"),
+                               {.after = PositionOf(request, "after"),
+                                .limit = request.value("limit", UINT64_MAX),
+                                .timeout = TimeoutOf(request)});
+  const bool is_summary = request.value("summary", false);
+  Json events = Json::array();
+  uint64_t count = 0;
+  uint64_t bytes = 0;
+  while (true) {
+    const auto next = reader.Next();
+    if (!next.ok()) return next.error();
+    if (!*next) break;
+    ++count;
+    bytes += (*next)->value.size();
+    if (!is_summary) events.push_back(ToJson(**next));
+  }
+  if (is_summary) return Json{{"count", count}, {"bytes", bytes}};
+  return Json{{"events", events}};
+}
+
+Result<Json> AsHolder(const Result<std::optional<std::string>>& holder) {
+  if (!holder.ok()) return holder.error();
+  return *holder ? Json{{"holder", **holder}} : Json::object();
+}
+
+Result<Json> AskMirror(const client::Mirror& mirror, const Json& request) {
+  if (request.at("op") == "holder") return AsHolder(mirror.LockHolder(BytesOf(request, "key")));
+  const auto synced = mirror.Sync({TimeoutOf(request)});
+  if (!synced.ok()) return synced.error();
+  return Json::object();
 }
 
 template <typename T>
@@ -129,6 +166,10 @@ std::optional<Result<Json>> CallOnKeys(Caller& caller, const std::string& op, co
   if (op == "increment") {
     return Await(caller.Increment(key, std::stoll(request.at("by").get<std::string>()), options));
   }
+  if (op == "append") {
+    const client::AppendOptions append{options.timeout, options.request_id, options.expiry};
+    return Await(caller.Append(key, BytesOf(request, "value"), append));
+  }
   if (op == "read") {
     return Await(caller.Read(KeysOf(request), client::CallOptions{options.timeout}));
   }
@@ -157,6 +198,12 @@ Result<Json> Call(const Client& client, const std::string& op, const Json& reque
     const client::ReadOptions options{.timeout = timeout, .atomic = AtomicOf(request)};
     return AsField("count", client.Count(RangeOf(request), options));
   }
+  if (op == "events") return Events(client, request);
+  if (op == "trim") {
+    const uint64_t through = PositionOf(request, "through").value_or(0);
+    return AsField("deleted", client.Trim(BytesOf(request, "key"), through, {timeout}));
+  }
+  if (op == "holder") return AsHolder(client.LockHolder(BytesOf(request, "key"), {timeout}));
   KVD_CHECK(op == "wait_ready", "the driver knows the operation " + op);
   const auto ready = client.WaitReady({timeout});
   if (!ready.ok()) return ready.error();
@@ -180,6 +227,7 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "cancel" || op == "proceed") {
     const std::lock_guard lock(mu_);
     signalled_.insert(request.at("target").get<int64_t>());
+    if (op == "cancel") cancelled_.insert(request.at("target").get<int64_t>());
     signal_.notify_all();
     return Json::object();
   }
@@ -207,6 +255,9 @@ Driver::Answer Driver::Execute(const Json& request) {
   }
   if (op == "mirror") return OpenMirror(*session, request);
   if (op == "mirrored") return EntriesOf(session->mirror->mirror.value());
+  if (op == "mirror_sync" || request.value("mirrored", false)) {
+    return AskMirror(session->mirror->mirror.value(), request);
+  }
   if (op == "mirror_updates") {
     const std::lock_guard lock(session->mirror->mu);
     return Json{{"updates", std::exchange(session->mirror->updates, Json::array())}};
@@ -218,6 +269,7 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "settle") return Settle(session->client, request);
   if (op == "batch" || op == "transact") return WriteGuarded(*session, request);
   if (op == "watch") return Watch(session->client, request);
+  if (op == "follow") return Follow(session->client, request);
   if (op == "lock") return Hold(session->client, request);
   const auto answer = mode_ == Mode::kPipeline ? CallOnKeys(session->pipeline, op, request)
                                                : CallOnKeys(session->client, op, request);
@@ -331,7 +383,6 @@ Driver::Answer Driver::OpenMirror(Session& session, const Json& request) {
 Driver::Answer Driver::Scan(client::ScanIterator scan, const Json& request) {
   const bool is_summary = request.value("summary", false);
   const uint64_t take = request.value("take", UINT64_MAX);
-  const uint64_t gate_after = request.value("gate_after", UINT64_MAX);
   Json entries = Json::array();
   uint64_t count = 0;
   uint64_t bytes = 0;
@@ -344,12 +395,16 @@ Driver::Answer Driver::Scan(client::ScanIterator scan, const Json& request) {
     if (!is_summary) {
       entries.push_back(ToJson(entry.key, {entry.value, entry.version, entry.has_parts}));
     }
-    if (++count != gate_after) continue;
-    Write(request, "note", {{"delivered", count}});
-    AwaitSignal(request);
+    PassGate(request, ++count);
   }
   if (is_summary) return Json{{"count", count}, {"bytes", bytes}};
   return Json{{"entries", entries}};
+}
+
+void Driver::PassGate(const Json& request, uint64_t count) {
+  if (count != request.value("gate_after", UINT64_MAX)) return;
+  Write(request, "note", {{"delivered", count}});
+  AwaitSignal(request);
 }
 
 Driver::Answer Driver::KeepSnapshot(const Client& client, const Json& request) {
@@ -412,9 +467,13 @@ Driver::Answer Driver::WriteKeptKey(const Json& request) {
   if (request.at("op") == "session_delete") {
     return AsField("deleted", session.Delete(key, {TimeoutOf(request)}));
   }
-  const auto put = session.Put(key, BytesOf(request, "value"), {TimeoutOf(request)});
+  const std::string value = BytesOf(request, "value");
+  if (!request.value("if_exists", true)) {
+    return AsField("written", session.PutIfAbsent(key, value, {TimeoutOf(request)}));
+  }
+  const auto put = session.Put(key, value, {TimeoutOf(request)});
   if (!put.ok()) return put.error();
-  return Json::object();
+  return Json{{"written", true}};
 }
 
 Driver::Answer Driver::Settle(const Client& client, const Json& request) {
@@ -434,10 +493,23 @@ Driver::Answer Driver::Watch(const Client& client, const Json& request) {
                            .atomic = request.value("atomic", false),
                            .restarts = request.value("restarts", false),
                            .same_history = request.value("same_history", false)});
-  while (!IsSignalled(request)) {
+  while (!IsCancelled(request)) {
     const auto update = watcher.NextWithin(milliseconds(50));
     if (!update.ok() && !IsOutage(update.error())) return update.error();
     if (update.ok() && *update) Write(request, "note", ToJson(**update));
+  }
+  return Json::object();
+}
+
+Driver::Answer Driver::Follow(const Client& client, const Json& request) {
+  client::EventFollower follower(client, BytesOf(request, "key"),
+                                 {.after = PositionOf(request, "after")});
+  for (uint64_t count = 0; !IsCancelled(request);) {
+    const auto event = follower.NextWithin(milliseconds(50));
+    if (!event.ok() && !IsOutage(event.error())) return event.error();
+    if (!event.ok() || !*event) continue;
+    Write(request, "note", ToJson(**event));
+    PassGate(request, ++count);
   }
   return Json::object();
 }
@@ -471,9 +543,9 @@ std::shared_ptr<Driver::Session> Driver::SessionOf(const Json& request) {
   return sessions_.at(request.at("client"));
 }
 
-bool Driver::IsSignalled(const Json& request) {
+bool Driver::IsCancelled(const Json& request) {
   const std::lock_guard lock(mu_);
-  return signalled_.contains(request.at("id").get<int64_t>());
+  return cancelled_.contains(request.at("id").get<int64_t>());
 }
 
 void Driver::AwaitSignal(const Json& request) {

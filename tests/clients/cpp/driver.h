@@ -28,7 +28,7 @@ class Driver {
   enum class Mode : uint8_t {
     kPlain,
     kShared,    // Every call of a Client has another beside it, and `increments` uses threads.
-    kPipeline,  // A Pipeline does the operations on single keys, reads, batches and transactions.
+    kPipeline,  // A Pipeline does single writes and reads, appends, batches and transactions.
   };
 
   explicit Driver(Mode mode) : mode_(mode) {}
@@ -59,6 +59,8 @@ class Driver {
   Answer Function(const client::Client& client, const Json& request);
   static Answer OpenMirror(Session& session, const Json& request);
   Answer Scan(client::ScanIterator scan, const Json& request);
+  // Sends the note and waits for `proceed`, if the request asks for that after `count` entries.
+  void PassGate(const Json& request, uint64_t count);
   Answer KeepSnapshot(const client::Client& client, const Json& request);
   Answer ReadSnapshot(const Json& request);
   Answer KeepKeys(const client::Client& client, const Json& request);
@@ -66,13 +68,14 @@ class Driver {
   Answer Settle(const client::Client& client, const Json& request);
   Answer WriteGuarded(Session& session, const Json& request);
   Answer Watch(const client::Client& client, const Json& request);
+  Answer Follow(const client::Client& client, const Json& request);
   Answer Hold(const client::Client& client, const Json& request);
   const client::Lock& LockOf(const Json& id);
   std::shared_ptr<Session> SessionOf(const Json& request);
 
   // `cancel` and `proceed` both signal their target.
-  bool IsSignalled(const Json& request);
   void AwaitSignal(const Json& request);
+  bool IsCancelled(const Json& request);
 
   void Write(const Json& request, const char* field, const Json& content);
 
@@ -83,6 +86,7 @@ class Driver {
   std::mutex mu_;                                      // Guards the members below.
   std::condition_variable signal_;
   std::set<int64_t> signalled_;
+  std::set<int64_t> cancelled_;
   std::map<std::string, std::shared_ptr<Session>> sessions_;
   std::map<int64_t, client::Lock> locks_;          // Also released ones, for their guards.
   std::map<int64_t, client::Snapshot> snapshots_;  // Likewise.

@@ -34,6 +34,13 @@ Json Written(bool written, std::optional<Version> version, std::optional<Version
   return out;
 }
 
+void AddPositions(const client::EventPositions& positions, Json& out) {
+  for (const auto& [log, position] : positions) {
+    out["positions"].push_back(
+        {{"key", absl::Base64Escape(log)}, {"position", std::to_string(position)}});
+  }
+}
+
 }  // namespace
 
 std::string BytesOf(const Json& request, const char* field) {
@@ -49,6 +56,11 @@ std::vector<std::string> KeysOf(const Json& request) {
 std::optional<Duration> TimeoutOf(const Json& request) {
   if (!request.contains("timeout_ms")) return std::nullopt;
   return milliseconds(request["timeout_ms"].get<int64_t>());
+}
+
+std::optional<uint64_t> PositionOf(const Json& request, const char* field) {
+  if (!request.contains(field)) return std::nullopt;
+  return std::stoull(request[field].get<std::string>());
 }
 
 client::Options OptionsOf(const Json& request) {
@@ -105,11 +117,9 @@ client::WriteOptions WriteOptionsOf(const Json& request) {
 
 std::vector<client::BatchItem> ItemsOf(const Json& request) {
   using Action = client::BatchItem::Action;
-  const std::map<std::string, Action> actions = {{"put", Action::kWrite},
-                                                 {"delete", Action::kWrite},
-                                                 {"touch", Action::kTouch},
-                                                 {"check", Action::kCheck},
-                                                 {"increment", Action::kIncrement}};
+  const std::map<std::string, Action> actions = {
+      {"put", Action::kWrite},   {"delete", Action::kWrite},  {"touch", Action::kTouch},
+      {"check", Action::kCheck}, {"append", Action::kAppend}, {"increment", Action::kIncrement}};
   std::vector<client::BatchItem> items;
   for (const Json& item : request.at("items")) {
     const client::WriteOptions options = WriteOptionsOf(item);
@@ -126,7 +136,7 @@ std::vector<client::BatchItem> ItemsOf(const Json& request) {
                      .if_end = options.if_end,
                      .action = actions.at(action)});
     if (item.contains("by")) items.back().by = std::stoll(item["by"].get<std::string>());
-    if (action == "put") items.back().value = BytesOf(item, "value");
+    if (action == "put" || action == "append") items.back().value = BytesOf(item, "value");
   }
   return items;
 }
@@ -172,14 +182,24 @@ Json ToJson(const client::IncrementAnswer& answer) {
   return out;
 }
 
+Json ToJson(const client::AppendAnswer& answer) {
+  return {{"position", std::to_string(answer.position)}};
+}
+
+Json ToJson(const client::Event& event) {
+  return {{"position", std::to_string(event.position)}, {"value", absl::Base64Escape(event.value)}};
+}
+
 Json ToJson(const client::BatchAnswer& answer) {
   Json out = Written(answer.written(), answer.version, answer.actual_version);
+  AddPositions(answer.positions, out);
   if (!answer.written()) out["failed_key"] = absl::Base64Escape(answer.failed_key);
   return out;
 }
 
 Json ToJson(const client::TransactAnswer& answer) {
   Json out = Written(answer.written(), std::nullopt, answer.actual_version);
+  AddPositions(answer.positions, out);
   if (!answer.written()) out["range_failed"] = answer.range_failed;
   if (!answer.written()) out["failed_key"] = absl::Base64Escape(answer.failed_key);
   return out;
@@ -237,6 +257,7 @@ Json ToJson(const client::Error& error) {
   Json out = {{"kind", kinds.at(error.kind)}, {"message", error.message}};
   if (error.reason) out["reason"] = ReasonName(*error.reason);
   if (error.metadata.contains("request_id")) out["request_id"] = error.metadata.at("request_id");
+  if (const auto next = NextPosition(error)) out["next_position"] = std::to_string(*next);
   return out;
 }
 

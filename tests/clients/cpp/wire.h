@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/event_log.h"
 #include "client/mirror.h"
 #include "client/watch.h"
 
@@ -22,6 +23,8 @@ std::string BytesOf(const Json& request, const char* field);
 std::vector<std::string> KeysOf(const Json& request);
 std::optional<Duration> TimeoutOf(const Json& request);
 std::optional<bool> AtomicOf(const Json& request);
+// The position in a field; nullopt if the field is absent.
+std::optional<uint64_t> PositionOf(const Json& request, const char* field);
 client::Options OptionsOf(const Json& request);
 client::KeyRange RangeOf(const Json& request);
 client::ScanOptions ScanOptionsOf(const Json& request);
@@ -35,6 +38,8 @@ Json ToJson(const client::PutAnswer& answer);
 Json ToJson(const client::DeleteAnswer& answer);
 Json ToJson(const client::TouchAnswer& answer);
 Json ToJson(const client::IncrementAnswer& answer);
+Json ToJson(const client::AppendAnswer& answer);
+Json ToJson(const client::Event& event);
 Json ToJson(const client::BatchAnswer& answer);
 Json ToJson(const client::TransactAnswer& answer);
 Json ToJson(const client::ScanPage& page);
