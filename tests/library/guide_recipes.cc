@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <future>
 #include <iostream>
+#include <set>
 #include <string_view>
 #include <thread>
 #include <vector>
@@ -155,6 +156,58 @@ void CheckOrders(const Client& client) {
   Expect(client.Increment("order-count", 0)->value == 3, "each order is counted once");
 }
 
+std::string ValueOf(const Client& client, const std::string& key) {
+  return client.Get(key)->entry.value_or(kvd::client::Entry{}).value;
+}
+
+std::vector<std::string> EventsOf(const Client& client, const std::string& log) {
+  std::vector<std::string> values;
+  kvd::client::EventIterator events(client, log);
+  while (const auto event = *events.Next()) values.push_back(event->value);
+  return values;
+}
+
+void CheckOutbox(const Client& client) {
+  const auto consume_through = [&](const std::string& last) {
+    return !SumUpSales(client, [&] { return ValueOf(client, "revenue/position") != last; });
+  };
+  auto first = std::async(std::launch::async, consume_through, "20");
+  auto second = std::async(std::launch::async, consume_through, "20");
+  for (int id = 1; id <= 20; ++id) {
+    Expect(Sell(client, std::to_string(id), id).ok(), "a sale is stored");
+    Expect(Sell(client, std::to_string(id), id)->positions.empty(), "a repetition has no event");
+  }
+  Expect(first.get() && second.get(), "two copies of the consumer reach the end");
+  Expect(ValueOf(client, "revenue/total") == "210", "each event counts once");
+
+  Expect(*client.Trim(kOutbox, 20) == 20, "the handled events are trimmed");
+  Expect(Sell(client, "21", 21)->positions.at(kOutbox) == 21, "a trim keeps the positions");
+  Expect(consume_through("21"), "a new consumer goes on at the saved position");
+  Expect(ValueOf(client, "revenue/total") == "231", "it counts only the new event");
+}
+
+void CheckHistory(const Client& client) {
+  for (const char* value : {"8", "800", "800"}) {
+    Expect(client.Transact([&](Transaction& txn) { Change(txn, "workers", value); }).ok(),
+           "a key is changed");
+  }
+  Expect(!*RollBack(client, "workers", 1), "a change that was overwritten is not undone");
+  Expect(*RollBack(client, "workers", 2) && ValueOf(client, "workers") == "8", "the last one is");
+  Expect(*RollBack(client, "workers", 1) && !client.Get("workers")->entry, "so is the creation");
+  Expect(!*RollBack(client, "workers", 5), "the history has an end");
+  const std::vector<std::string> changes = {"\n8", "8\n800", "800\n8", "8\n"};
+  Expect(EventsOf(client, HistoryOf("workers")) == changes, "the history has every change");
+}
+
+void CheckSeveralLogs(const Client& client) {
+  for (const int degrees : {60, 62}) Expect(Record(client, "boiler", degrees).ok(), "it is stored");
+  const std::vector<std::string> readings = {"boiler 60", "boiler 62"};
+  Expect(EventsOf(client, LogOf("boiler")) == readings, "a device's events keep their order");
+  std::set<std::string> logs;
+  for (int device = 0; device < 100; ++device) logs.insert(LogOf(std::to_string(device)));
+  Expect(logs.size() == 8, "the devices are spread over all logs");
+}
+
 void CheckTracing(const std::string& endpoint) {
   std::vector<std::string> spans;
   const auto client = Connect(endpoint, [&](const std::string& parent, const auto& attempt) {
@@ -182,5 +235,8 @@ int main(int argc, char** argv) {
   CheckTransfer(*client);
   CheckGuardedWrite(*client);
   CheckOrders(*client);
+  CheckOutbox(*client);
+  CheckHistory(*client);
+  CheckSeveralLogs(*client);
   CheckTracing(argv[1]);
 }

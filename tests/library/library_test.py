@@ -3,7 +3,7 @@
 
   tests/library/library_test.py BUILD
 
-Each puts and gets a value on a node of its own.
+Each puts and gets a value on a node of its own. So does the page's fixture for GoogleTest.
 """
 
 import os
@@ -36,7 +36,7 @@ class LibraryTest(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.folder = Path(folder.name)
-        (program,) = blocks("cpp")
+        program, _ = blocks("cpp")
         (self.folder / "hello.cc").write_text(program.replace("127.0.0.1", HOST))
 
     def run_in_folder(self, *command: str | Path, **environment: str) -> str:
@@ -75,10 +75,18 @@ class LibraryTest(unittest.TestCase):
         self.check_program()
 
     def test_pkg_config_finds_what_is_installed(self):
-        (command,) = blocks("sh")
+        command, _ = blocks("sh")
         self.run_in_folder("sh", "-c", command,
                            PKG_CONFIG_PATH=f"{self.install()}/lib/pkgconfig")
         self.check_program()
+
+    def test_the_fixture_gives_each_test_an_empty_node(self):
+        (self.folder / "greeting_test.cc").write_text(blocks("cpp")[1])
+        self.run_in_folder("sh", "-c", blocks("sh")[1],
+                           PKG_CONFIG_PATH=f"{self.install()}/lib/pkgconfig")
+        output = self.run_in_folder("./greeting_test", "--gtest_repeat=2",
+                                    PATH=f"{BUILD / 'bin'}:{os.environ['PATH']}")
+        self.assertEqual(output.count("[  PASSED  ] 1 test."), 2, output)
 
     def test_fetch_content_builds_the_client_alone(self):
         self.build_with_cmake(
