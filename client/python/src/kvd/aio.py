@@ -126,14 +126,18 @@ class Session(BaseSession):
 
 
 class _Iteration[T](AsyncIterator[T]):
-    """Unlike a generator, it outlives a step that is cancelled, as by `asyncio.wait_for`."""
+    """Unlike a generator, it outlives a step that is cancelled, as by `asyncio.wait_for`.
+
+    `take_ready` returns an item that needs no wait, which costs much less than `fetch`.
+    """
 
     def __init__(
         self,
         fetch: Callable[[], Awaitable[T | None]],
         attend: Callable[[], AsyncGenerator[bool]],
+        take_ready: Callable[[], T | None] = lambda: None,
     ) -> None:
-        self._fetch, self._attend = fetch, attend
+        self._fetch, self._attend, self._take_ready = fetch, attend, take_ready
         self._attendance = attend()
         self._is_closed = self._is_running = False
 
@@ -144,7 +148,7 @@ class _Iteration[T](AsyncIterator[T]):
             )
         self._is_running = True
         try:
-            if not self._is_closed and (item := await self._next()):
+            if not self._is_closed and (item := self._take_ready() or await self._next()):
                 return item
         finally:
             self._is_running = False
@@ -197,7 +201,7 @@ class Follower(BaseFollower, _Attended):
     """See `kvd.Follower`. A wait for the next event can be cancelled without losing one."""
 
     def __aiter__(self) -> AsyncIterator[LogEvent]:
-        return _Iteration(self._next_event, self._attend)
+        return _Iteration(self._next_event, self._attend, self._ready_event)
 
     async def __aenter__(self) -> Self:
         return self

@@ -71,12 +71,14 @@ class BaseFollower:
         if read := self._read:
             read.ended.set()
 
+    def _ready_event(self) -> LogEvent | None:
+        """Returns the next event if it has arrived already."""
+        return None if self._session.closed.is_set else next(self._events, None)
+
     async def _next_event(self) -> LogEvent | None:
-        while not self._session.closed.is_set:
-            if event := next(self._events, None):
-                return event
+        while not (event := self._ready_event()) and not self._session.closed.is_set:
             await self._fetch()
-        return None
+        return event
 
     async def _fetch(self) -> None:
         """Waits for the next page or update, and puts its events, if any, into `_events`."""
