@@ -30,32 +30,19 @@ def run_program(program: str) -> str:
     """Runs Python in a process of its own, which must not complain. Returns what it prints."""
     command = [sys.executable, "-c", textwrap.dedent(program)]
     ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
-    assert (ran.returncode, ran.stderr) == (0, "")
+    assert (ran.returncode, ran.stderr) == (0, ""), ran.stderr
     return ran.stdout
 
 
-def _reserve(port: int) -> socket.socket:
-    """Nobody else gets the port, and a node can listen on it."""
+def _reserve() -> socket.socket:
+    """Takes a free port. Nobody else gets it, and a node can listen on it."""
     reserved = socket.socket()
     reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    try:
-        reserved.bind(("127.0.0.1", port))
-    except OSError:
-        reserved.close()
-        raise
+    reserved.bind(("127.0.0.1", 0))
     return reserved
 
 
-def _reserve_neighbours() -> tuple[socket.socket, socket.socket]:
-    while True:
-        first = _reserve(0)
-        try:
-            return first, _reserve(first.getsockname()[1] + 1)
-        except OSError:
-            first.close()
-
-
-def _kvd() -> str:
+def kvd_program() -> str:
     built = Path(__file__).parent / "../../../build/release/bin/kvd"
     return os.getenv("KVD_BIN") or (str(built) if built.exists() else "kvd")
 
@@ -63,7 +50,7 @@ def _kvd() -> str:
 @pytest.fixture(scope="session")
 def redis_endpoint() -> Iterator[tuple[str, int]]:
     """The Redis port of the node at `endpoint`."""
-    with _reserve(0) as reserved:
+    with _reserve() as reserved:
         yield reserved.getsockname()
 
 
@@ -72,19 +59,14 @@ def endpoint(
     tmp_path_factory: pytest.TempPathFactory, redis_endpoint: tuple[str, int]
 ) -> Iterator[str]:
     folder = tmp_path_factory.mktemp("kvd")
-    for_clients, for_peers = _reserve_neighbours()
-    address = f"127.0.0.1:{for_clients.getsockname()[1]}"
-    command = [_kvd(), "--dev", "--listen", address, "--log-level", "error"]
+    command = [kvd_program(), "--dev", "--listen", "127.0.0.1:0", "--log-level", "error"]
     command += ["--resp-listen", f"127.0.0.1:{redis_endpoint[1]}"]
     environment = os.environ | {"TMPDIR": str(folder)}
-    with (
-        for_clients,
-        for_peers,
-        subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as node,
-    ):
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as node:
         try:
             assert node.stdout
-            assert address.encode() in node.stdout.readline()
+            address = node.stdout.readline().strip()
+            assert address, "kvd has ended before it served"
             yield address
         finally:
             node.terminate()
@@ -99,12 +81,12 @@ def three_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[dict[
         nodes = [{"name": name, "data_dir": str(folder / name)} for name in ("n1", "n2", "n3")]
         for node in nodes:
             for field in "address", "peer_address", "http_listen":
-                node[field] = f"127.0.0.1:{stack.enter_context(_reserve(0)).getsockname()[1]}"
+                node[field] = f"127.0.0.1:{stack.enter_context(_reserve()).getsockname()[1]}"
         file = folder / "cluster.yaml"
         cluster = {"name": "test", "partitions": 16}
         file.write_text(json.dumps({"version": 1, "cluster": cluster, "nodes": nodes}))
         for node in nodes:
-            command = [_kvd(), "-c", str(file), "-n", node["name"], "--log-level", "error"]
+            command = [kvd_program(), "-c", str(file), "-n", node["name"], "--log-level", "error"]
             stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
         yield nodes
 
@@ -131,13 +113,13 @@ def key() -> str:
 @pytest.fixture
 def dead() -> Iterator[str]:
     """An endpoint that refuses connections."""
-    with _reserve(0) as reserved:
+    with _reserve() as reserved:
         yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 @pytest.fixture
 def silent() -> Iterator[str]:
     """An endpoint that takes connections, and never answers."""
-    with _reserve(0) as reserved:
+    with _reserve() as reserved:
         reserved.listen()
         yield f"127.0.0.1:{reserved.getsockname()[1]}"
