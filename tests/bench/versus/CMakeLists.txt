@@ -22,6 +22,7 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 add_executable(versus
   backup.cc comparison.cc contestants.cc echo.cc figure.cc findings.cc growth.cc
   main.cc scans.cc transactions.cc windows.cc ycsb.cc
+  events/event_logs.cc events/readers.cc
   load/channel.cc load/cpu.cc load/library_load.cc load/load.cc load/memory.cc load/routes.cc
   load/transfer_load.cc load/turn.cc load/unary_load.cc
   stores/etcd.cc stores/filled_stores.cc stores/kvd_nodes.cc stores/redis.cc

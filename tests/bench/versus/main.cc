@@ -17,6 +17,7 @@
 #include "tests/bench/versus/backup.h"
 #include "tests/bench/versus/comparison.h"
 #include "tests/bench/versus/echo.h"
+#include "tests/bench/versus/events/event_logs.h"
 #include "tests/bench/versus/findings.h"
 #include "tests/bench/versus/growth.h"
 #include "tests/bench/versus/scans.h"
@@ -42,6 +43,7 @@ struct Options {
   std::vector<uint64_t> backup;
 
   PagesOptions of_pages;
+  EventLogOptions event_logs;
   std::string from;
   std::string json;
   std::string table;
@@ -65,6 +67,11 @@ void AddTo(CLI::App& app, Options& options) {
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
   app.add_flag("--transactions", options.transactions, "Only transfers beside etcd, and cuts");
   app.add_flag("--watch", options.watch, "Only the delivery of events, beside etcd");
+  app.add_option("--event-logs", options.event_logs.parts, "Only these parts of tests/bench/events")
+      ->delimiter(',')
+      ->check(CLI::IsMember(EventLogParts()));
+  app.add_option("--long-log", options.event_logs.long_log, "With --event-logs long: its events")
+      ->capture_default_str();
   const auto add_sizes = [&](const char* name, std::vector<uint64_t>& sizes, const char* help) {
     app.add_option(name, sizes, help)
         ->delimiter(',')
@@ -104,6 +111,8 @@ Findings MeasureAll(const Options& options) {
   for (const uint64_t keys : options.backup) CompareBackups(options.plan, keys, findings);
   if (options.watch) CompareDelivery(options.plan, findings);
   if (options.transactions) CompareTransactions(options.plan, findings);
+  if (!options.event_logs.parts.empty())
+    CompareEventLogs(options.plan, options.event_logs, findings);
   if (options.ycsb.empty() && findings.itself.empty()) findings = Compare(options.plan);
   return findings;
 }

@@ -1,12 +1,16 @@
 #include "tests/bench/versus/load/library_load.h"
 
+#include <chrono>
 #include <mutex>
 #include <optional>
+#include <random>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "client/pipeline.h"
+#include "tests/bench/versus/figure.h"
 #include "tests/bench/versus/load/turn.h"
 
 namespace kvd::bench {
@@ -149,6 +153,33 @@ LoadResult RunThreadLoad(const LoadOptions& options) {
   for (std::jthread& caller : callers) caller = std::jthread(work);
   callers.clear();
   return turn.Result();
+}
+
+LoadResult RunCallers(int callers, double seconds, const BlockingCall& call) {
+  std::mutex mu;
+  std::vector<double> latencies_ms;
+  std::vector<std::string> failures;
+  const auto began = std::chrono::steady_clock::now();
+  const auto work = [&] {
+    for (Random random(std::random_device{}()); SecondsSince(began) < seconds;) {
+      const auto asked_at = std::chrono::steady_clock::now();
+      std::string failure = call(random);
+      const double latency_ms = 1000 * SecondsSince(asked_at);
+      const std::scoped_lock lock(mu);
+      if (failure.empty()) {
+        latencies_ms.push_back(latency_ms);
+      } else {
+        failures.push_back(std::move(failure));
+      }
+    }
+  };
+  std::vector<std::jthread> threads(callers);
+  for (std::jthread& thread : threads) thread = std::jthread(work);
+  threads.clear();
+  LoadResult result = Summarise(std::move(latencies_ms), SecondsSince(began));
+  result.failed = failures.size();
+  if (!failures.empty()) result.first_failure = failures.front();
+  return result;
 }
 
 }  // namespace kvd::bench

@@ -53,6 +53,7 @@ struct LoadOptions {
   std::vector<std::string> endpoints{};
   int outstanding = 1;
   bool stamps_values = false;  // See stamp.h. Only for unary calls.
+  std::string event_log{};     // If set, kvd's unary writes append to this log instead of putting.
 };
 
 struct LoadResult {

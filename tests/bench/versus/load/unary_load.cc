@@ -35,7 +35,9 @@ struct Kvd {
   using Scan = Messages<v1::ScanRequest, v1::ScanResponse>;
   static constexpr auto kGet = &Service::Stub::AsyncGet;
   static constexpr auto kScan = &Service::Stub::AsyncScan;
+  static constexpr auto kPut = &Service::Stub::AsyncPut;
 
+  static std::string& ValueOf(Put& put) { return *put.request.mutable_value(); }
   static int Found(const Get& get) { return get.response.found() ? 1 : 0; }
   static int Found(const Scan& scan) { return scan.response.entries_size(); }
 
@@ -53,6 +55,16 @@ struct Kvd {
   }
 };
 
+struct KvdAppends : Kvd {
+  using Put = Messages<v1::WriteRequest, v1::WriteResponse>;
+  static constexpr auto kPut = &Service::Stub::AsyncWrite;
+
+  static std::string& ValueOf(Put& put) {
+    auto& values = *put.request.mutable_write()->mutable_append()->mutable_values();
+    return values.empty() ? *values.Add() : values[0];
+  }
+};
+
 struct Etcd {
   static constexpr auto kRoutes = Routes::InTurn;
 
@@ -62,7 +74,9 @@ struct Etcd {
   using Scan = Get;
   static constexpr auto kGet = &Service::Stub::AsyncRange;
   static constexpr auto kScan = kGet;
+  static constexpr auto kPut = &Service::Stub::AsyncPut;
 
+  static std::string& ValueOf(Put& put) { return *put.request.mutable_value(); }
   static int Found(const Get& get) { return get.response.kvs_size(); }
 
   static void SetRange(Scan& scan, const std::string& start, const std::string& end) {
@@ -81,8 +95,8 @@ class Caller {
   using Stubs = std::vector<std::unique_ptr<Stub>>;
 
   Caller(const Stubs& stubs, Routes& routes, grpc::CompletionQueue& queue, Turn& turn,
-         bool stamps_values)
-      : stubs_(stubs), routes_(routes), queue_(queue), turn_(turn), stamps_values_(stamps_values) {}
+         const LoadOptions& options)
+      : stubs_(stubs), routes_(routes), queue_(queue), turn_(turn), options_(options) {}
 
   void Ask() {
     operation_ = turn_.Next();
@@ -121,10 +135,12 @@ class Caller {
  private:
   void Write() {
     is_writing_ = true;
+    if (!options_.event_log.empty()) key_ = options_.event_log;
     put_.request.set_key(key_);
-    put_.request.mutable_value()->assign(RandomValue(turn_.random()));
-    if (stamps_values_) SetStamp(*put_.request.mutable_value(), asked_at_);
-    Send(&Stub::AsyncPut, put_);
+    std::string& value = Store::ValueOf(put_);
+    value.assign(RandomValue(turn_.random()));
+    if (options_.stamps_values) SetStamp(value, asked_at_);
+    Send(Store::kPut, put_);
   }
 
   void ReadPage() {
@@ -160,7 +176,7 @@ class Caller {
   Routes& routes_;
   grpc::CompletionQueue& queue_;
   Turn& turn_;
-  const bool stamps_values_;
+  const LoadOptions& options_;
   load::LoadOperation operation_;
   std::string key_;
   Turn::Time asked_at_;
@@ -184,8 +200,7 @@ LoadResult RunUnary(const LoadOptions& options) {
   Turn turn(options.work);
   std::vector<std::unique_ptr<Caller<Store>>> callers;
   for (int i = 0; i < options.outstanding; ++i) {
-    callers.push_back(
-        std::make_unique<Caller<Store>>(stubs, routes, queue, turn, options.stamps_values));
+    callers.push_back(std::make_unique<Caller<Store>>(stubs, routes, queue, turn, options));
     callers.back()->Ask();
   }
   int outstanding = options.outstanding;
@@ -207,7 +222,8 @@ LoadResult RunUnary(const LoadOptions& options) {
 }  // namespace
 
 LoadResult RunUnaryLoad(const LoadOptions& options) {
-  return options.api == Api::kEtcd ? RunUnary<Etcd>(options) : RunUnary<Kvd>(options);
+  if (options.api == Api::kEtcd) return RunUnary<Etcd>(options);
+  return options.event_log.empty() ? RunUnary<Kvd>(options) : RunUnary<KvdAppends>(options);
 }
 
 }  // namespace kvd::bench
