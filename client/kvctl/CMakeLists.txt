@@ -19,11 +19,12 @@ kvd_module(client/kvctl
           health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
           bulk/bulk.cc bulk/bulk_writer.cc bulk/collection_writer.cc bulk/impact.cc
           bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
-          bulk/whole_key.cc bulk/large_string.cc
+          bulk/whole_key.cc bulk/large_string.cc bulk/scan_deleter.cc
+          events/commands_events.cc events/read_events.cc events/repair_counter.cc
           keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc
           keys/commands_du.cc keys/space_tally.cc
-          keys/other_databases.cc keys/atomic_deletion.cc
+          keys/other_databases.cc keys/atomic_deletion.cc keys/split_log.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc lock/commands_session.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
@@ -34,6 +35,7 @@ kvd_module(client/kvctl
           replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
           replicate/standby_reporter.cc replicate/update_file.cc replicate/update_receiver.cc
+          replicate/counter_guard.cc replicate/log_order.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/activity_poller.cc status/cluster_activity.cc

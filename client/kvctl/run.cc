@@ -15,6 +15,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/cli/settings.h"
+#include "client/kvctl/events/commands.h"
 #include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/lock/commands.h"
@@ -36,7 +37,8 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", KeyCommands());
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand(), SessionCommand()});
   add("Many keys", ScanCommands());
-  add("Many keys", {DuCommand(), WatchCommand(), ExportCommand(), ImportCommand()});
+  add("Many keys",
+      {DuCommand(), WatchCommand(), EventsCommand(), ExportCommand(), ImportCommand()});
   add("Backups", {BackupCommand(), RestoreCommand(), UndoCommand(), ReplicateCommand(),
                   CompareCommand(), PromoteCommand()});
   add("State of the cluster", StatusCommands());

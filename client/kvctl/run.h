@@ -13,6 +13,7 @@
 //   keys      keys, scans and batches
 //   lock      lock, session and their supervisor
 //   watch     watch, wait --key, and waiting through outages
+//   events    event logs
 //   health    what is wrong with a cluster, and what to do; tests/advice follows that advice
 //   status    status, ring, doctor, prefer, verify, top and the like
 //   access    editing the policy, and waiting for all nodes

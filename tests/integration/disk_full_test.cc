@@ -96,6 +96,20 @@ TEST_F(DiskFullTest, PutsAreRefusedReadsAndDeletesGoOnAndItHeals) {
   EXPECT_EQ(cluster_.Stop(1), 0);
 }
 
+TEST_F(DiskFullTest, AnAppendIsRefusedAndATrimGoesOn) {
+  ASSERT_EQ(cluster_.Kvctl({"batch", "append {o}/log a", "append {o}/log b"}).code, 0);
+  disk_->FillBut(30 * kMiB);
+  ASSERT_TRUE(Eventually([&] { return Refused("new") == Reason::kDiskFull; }));
+
+  for (const Finished& refused : {cluster_.Kvctl({"events", "append", "{o}/log", "c"}),
+                                  cluster_.Kvctl({"txn", "del other", "append {o}/log c"})}) {
+    EXPECT_EQ(refused.code, 9) << refused;
+    EXPECT_THAT(refused.err, HasSubstr("the disk of n1 is full: "));
+  }
+  EXPECT_EQ(cluster_.Kvctl({"events", "trim", "{o}/log", "--through=1"}).out, "deleted 1 event\n");
+  EXPECT_EQ(cluster_.Kvctl({"events", "read", "{o}/log"}).out, "2\tb\n");
+}
+
 TEST_F(DiskFullTest, PrefixesAreCountedExportedAndDeleted) {
   std::string lines;
   for (const auto& [prefix, keys] :

@@ -28,6 +28,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/rollout.h"
 #include "client/kvctl/keys/other_databases.h"
+#include "client/kvctl/keys/split_log.h"
 #include "client/kvctl/term/escape.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
@@ -173,6 +174,7 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
   }
   const std::string& prefix = created.backup.manifest.series.prefix;
   WarnIfDatabaseIsLeftOut(session, line, prefix);
+  WarnIfPrefixSplitsLog(session, prefix);
   if (created.backup.manifest.keys() == 0 && !prefix.empty()) {
     session.Note("the backup is empty: no key begins with " + ShowKey(prefix));
     NoteIfPattern(session, {.prefix = prefix});

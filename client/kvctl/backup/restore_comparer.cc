@@ -1,5 +1,6 @@
 #include "client/kvctl/backup/restore_comparer.h"
 
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -30,14 +31,17 @@ void RestoreComparer::Add(const backup::Record& record) {
 Result<RestoreDifference> RestoreComparer::Compare(BulkWriter* deleter) {
   index_.BeginComparison();
   found_ = {};
+  std::optional<ScanDeleter> of_pages;
+  if (deleter != nullptr) of_pages.emplace(*deleter);
   const auto visit = [&](const client::ScanPage& page, const client::PartitionWalk&) {
-    return ComparePage(page, deleter);
+    return ComparePage(page, of_pages ? &*of_pages : nullptr);
   };
   for (const std::string& prefix : prefixes_) {
     const RangeQuery query{.range = {.prefix = prefix}, .options = {.atomic = false}};
     KVD_RETURN_IF_ERROR(WalkRange(session_, query, "comparing", visit));
   }
   if (deleter != nullptr) {
+    KVD_RETURN_IF_ERROR(of_pages->Finish());
     KVD_RETURN_IF_ERROR(deleter->AwaitAll());
     found_.added.count = deleter->totals().deleted;
     found_.different.count += deleter->totals().kept;
@@ -46,7 +50,7 @@ Result<RestoreDifference> RestoreComparer::Compare(BulkWriter* deleter) {
   return found_;
 }
 
-Result<> RestoreComparer::ComparePage(const client::ScanPage& page, BulkWriter* deleter) {
+Result<> RestoreComparer::ComparePage(const client::ScanPage& page, ScanDeleter* deleter) {
   const UnixMillis now = clock_.Now();
   std::vector<const client::ScanEntry*> added;
   for (const client::ScanEntry& entry : page.entries) {
@@ -63,7 +67,7 @@ Result<> RestoreComparer::ComparePage(const client::ScanPage& page, BulkWriter* 
       found_.different.Add(entry.key);
     }
   }
-  if (deleter != nullptr) return deleter->DeleteScanned(added);
+  if (deleter != nullptr) return deleter->DeletePage(added);
   for (const client::ScanEntry* entry : added) found_.added.Add(entry->key);
   return Ok();
 }

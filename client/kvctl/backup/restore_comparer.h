@@ -12,6 +12,7 @@
 #include "client/backup/restore_scope.h"
 #include "client/kvctl/backup/restore_difference.h"
 #include "client/kvctl/bulk/bulk_writer.h"
+#include "client/kvctl/bulk/scan_deleter.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/transfer/cluster_clock.h"
@@ -33,7 +34,7 @@ class RestoreComparer {
   [[nodiscard]] backup::KeyState StateOf(std::string_view key) const { return index_.StateOf(key); }
 
  private:
-  Result<> ComparePage(const client::ScanPage& page, BulkWriter* deleter);
+  Result<> ComparePage(const client::ScanPage& page, ScanDeleter* deleter);
   Result<uint64_t> ReadFingerprint(const client::ScanEntry& entry);
 
   Session& session_;

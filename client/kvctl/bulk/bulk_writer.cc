@@ -73,11 +73,17 @@ Result<> BulkWriter::Delete(std::string key, Before before, Done done) {
              std::move(before));
 }
 
-Result<> BulkWriter::DeleteScanned(const std::vector<const client::ScanEntry*>& entries) {
-  for (const client::ScanEntry* entry : entries) {
-    KVD_RETURN_IF_ERROR(Delete(entry->key, StateOf(*entry)));
-  }
-  return Flush();
+Result<> BulkWriter::PutInOrder(const std::string& sequence, formats::Record record, Done done) {
+  return Add({.record = std::move(record), .done = std::move(done), .sequence = sequence}, {});
+}
+
+Result<> BulkWriter::DeleteInOrder(const std::string& sequence, std::string key, Before before,
+                                   Done done) {
+  return Add({.record = {.key = std::move(key)},
+              .deletes = true,
+              .done = std::move(done),
+              .sequence = sequence},
+             std::move(before));
 }
 
 // It waits while a key is repeated, because no follower is sent between two calls.
@@ -95,9 +101,10 @@ Result<> BulkWriter::AwaitAll() {
 Result<> BulkWriter::Add(Write write, Before before) {
   if (policy_.keeps_others && before) write.if_version = before->version;
   if (unsent_.size() >= window_ / 2 || unsent_bytes_ >= kMaxPendingBytes / 2) EnqueueUnsent();
+  const bool can_follow = !write.commit && write.sequence.empty();
   KVD_RETURN_IF_ERROR(RunUntil([&] {
     return pending_.size() < window_ && pending_bytes_ < kMaxPendingBytes &&
-           (!write.commit || !by_key_.contains(write.record.key));
+           (can_follow || !by_key_.contains(write.record.key));
   }));
   if (before && policy_.recorder != nullptr && policy_.recorder->checks_keys()) {
     const auto saved = policy_.recorder->Add(write.record.key, *std::move(before), write.after());
@@ -114,7 +121,9 @@ Result<> BulkWriter::Add(Write write, Before before) {
     Enqueue({&added});  // At once, because the cluster drops a draft that waits for long.
     return RunUntil([] { return true; });
   }
-  if (earlier && !(earlier.mapped()->answer && earlier.mapped()->answer->ok())) {
+  if (!added.sequence.empty()) {
+    AddToSequence(added);
+  } else if (earlier && !(earlier.mapped()->answer && earlier.mapped()->answer->ok())) {
     earlier.mapped()->follower = &added;
   } else {
     AddUnsent(added);
@@ -125,6 +134,26 @@ Result<> BulkWriter::Add(Write write, Before before) {
 void BulkWriter::AddUnsent(Write& write) {
   unsent_.push_back(&write);
   unsent_bytes_ += write.bytes();
+}
+
+void BulkWriter::AddToSequence(Write& write) {
+  Sequence& sequence = sequences_[write.sequence];
+  sequence.waiting.push_back(&write);
+  if (sequence.sent == 0 && sequence.waiting.size() == 1) AddUnsent(write);
+}
+
+// Takes back a write that was sent. Call it for the last one first.
+void BulkWriter::ReturnToSequence(Write& write) {
+  sequences_.at(write.sequence).waiting.push_front(&write);
+  LeaveSequence(write);
+}
+
+void BulkWriter::LeaveSequence(const Write& write) {
+  if (write.sequence.empty()) return;
+  Sequence& sequence = sequences_.at(write.sequence);
+  if (--sequence.sent > 0) return;
+  if (!sequence.waiting.empty()) return AddUnsent(*sequence.waiting.front());
+  sequences_.erase(write.sequence);
 }
 
 Result<> BulkWriter::Save(const std::vector<Write*>& writes) {
@@ -141,26 +170,53 @@ Result<> BulkWriter::Save(const std::vector<Write*>& writes) {
   return recorder.Sync();
 }
 
-void BulkWriter::Enqueue(const std::vector<Write*>& writes) {
-  if (writes.empty()) return;
-  if (policy_.recorder != nullptr && !is_stopped_) StopUnless(Save(writes));
-  if (!placement_ && writes.size() > 1 && !is_stopped_) {
+// Appends `first` to `writes`, and as many later writes of its sequence as fit into its batch.
+BulkWriter::Group BulkWriter::TakeGroup(Write& first, std::vector<Write*>& writes) {
+  writes.push_back(&first);
+  Group group{.writes = 1, .bytes = kBytesPerItem + first.bytes()};
+  if (first.sequence.empty()) return group;
+  Sequence& sequence = sequences_.at(first.sequence);
+  std::deque<Write*>& waiting = sequence.waiting;
+  const bool may_grow = placement_ && !first.goes_alone;
+  for (waiting.pop_front(); may_grow && !waiting.empty(); waiting.pop_front()) {
+    const size_t bytes = kBytesPerItem + waiting.front()->bytes();
+    if (waiting.front()->goes_alone || group.bytes + bytes > kBulkBatchBytes) break;
+    writes.push_back(waiting.front());
+    group = {group.writes + 1, group.bytes + bytes};
+  }
+  sequence.sent = group.writes;
+  return group;
+}
+
+void BulkWriter::Enqueue(const std::vector<Write*>& firsts) {
+  if (firsts.empty()) return;
+  if (!placement_ && (firsts.size() > 1 || !sequences_.empty()) && !is_stopped_) {
     const auto ring = session_.cluster().GetRing({.timeout = PollTimeout(session_)});
     if (ring.ok()) placement_ = ring->key_placement();
   }
+  std::vector<Write*> writes;
+  std::vector<Group> groups;
+  groups.reserve(firsts.size());
+  for (Write* first : firsts) groups.push_back(TakeGroup(*first, writes));
+  if (policy_.recorder != nullptr && !is_stopped_) StopUnless(Save(writes));
   std::map<PartitionId, Request> batches;
-  for (Write* write : writes) {
-    if (!placement_ || write->commit) {
-      queue_.push_back({.writes = {write}});
-      continue;
+  auto next = writes.begin();
+  for (const Group& group : groups) {
+    for (size_t i = 0; i < group.writes; ++i) {
+      Write* const write = *next++;
+      if (!placement_ || write->commit || write->goes_alone) {
+        queue_.push_back({.writes = {write}});
+        continue;
+      }
+      // A cluster without key tags spreads a group over its partitions. It has no event logs.
+      Request& batch = batches[placement_->PartitionOf(write->record.key)];
+      const size_t bytes = kBytesPerItem + write->bytes();
+      if (batch.bytes > 0 && batch.bytes + (i == 0 ? group.bytes : bytes) > kBulkBatchBytes) {
+        queue_.push_back(std::exchange(batch, {}));
+      }
+      batch.writes.push_back(write);
+      batch.bytes += bytes;
     }
-    Request& batch = batches[placement_->PartitionOf(write->record.key)];
-    const size_t bytes = kBytesPerItem + write->bytes();
-    if (batch.bytes > 0 && batch.bytes + bytes > kBulkBatchBytes) {
-      queue_.push_back(std::exchange(batch, {}));
-    }
-    batch.writes.push_back(write);
-    batch.bytes += bytes;
   }
   for (auto& [partition, batch] : batches) queue_.push_back(std::move(batch));
 }
@@ -255,7 +311,15 @@ void BulkWriter::AwaitOldest() {
 void BulkWriter::Settle(Request request) {
   const Answer answer = request.answer.get();
   const auto split = [&] {
-    for (Write* write : request.writes) queue_.push_back({.writes = {write}});
+    for (Write* write : request.writes) {
+      if (write->sequence.empty()) queue_.push_back({.writes = {write}});
+    }
+    for (size_t i = request.writes.size(); i-- > 0;) {
+      Write* const write = request.writes[i];
+      if (write->sequence.empty()) continue;
+      write->goes_alone = true;
+      ReturnToSequence(*write);
+    }
   };
   const bool is_batch = request.writes.size() > 1;
   if (answer.ok()) {
@@ -290,11 +354,12 @@ void BulkWriter::OnAnswer(Write& write, client::PutAnswer answer) {
   if (!answer.written() && !policy_.keeps_others) {
     write.is_saved = false;
     write.if_version.reset();
-    return AddUnsent(write);
+    return write.sequence.empty() ? AddUnsent(write) : ReturnToSequence(write);
   }
   if (answer.written()) ++(write.deletes ? totals_.deleted : totals_.written);
   if (answer.actual_version.value_or(0) != 0) ++totals_.kept;
   if (write.follower != nullptr) AddUnsent(*std::exchange(write.follower, nullptr));
+  LeaveSequence(write);
   if (write.done) write.done(write.record.key, answer.written());
   write.answer = std::move(answer);
 }
@@ -307,7 +372,10 @@ void BulkWriter::RetireAnswered() {
     const Write& write = pending_.front();
     const Answer& answer = *write.answer;
     if (!is_stopped_) next_line_ = answer.ok() ? write.record.next_line : write.record.line;
-    if (!answer.ok()) Fail(write.record, answer.error());
+    if (!answer.ok()) {
+      Fail(write.record, answer.error());
+      LeaveSequence(write);  // The writer has stopped now, and drops the rest of the sequence.
+    }
     if (write.follower != nullptr) AddUnsent(*write.follower);  // A stopped writer drops it.
     if (by_key_.at(write.record.key) == &write) by_key_.erase(write.record.key);
     pending_bytes_ -= write.bytes();

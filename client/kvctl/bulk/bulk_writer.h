@@ -6,8 +6,10 @@
 // again key by key. Each write thus gets the answer that it would get alone.
 //
 // Changes of one key keep their order: each waits for the answer to the one before, and then joins
-// its partition's next batch. All others have no order. The first change that fails, in the order
-// of the calls, stops the writer. From then on every call returns that failure.
+// its partition's next batch. The changes of a *sequence* keep their order too: they go in one
+// batch, or in one batch after the other, and none is sent after one has failed. All other changes
+// have no order. The first change that fails, in the order of the calls, stops the writer. From
+// then on every call returns that failure.
 //
 // Threading: confined to the main thread. Answers are taken only during its calls.
 #pragma once
@@ -78,8 +80,11 @@ class BulkWriter {
   Result<> Put(formats::Record record, Before before = {}, Done done = {});
   Result<> Delete(std::string key, Before before = {}, Done done = {});
 
-  // Sends the deletions at once. REQUIRES: the scan has read values, if the recorder records.
-  Result<> DeleteScanned(const std::vector<const client::ScanEntry*>& entries);
+  // Like these, for a change that belongs to the named sequence, unless the name is empty.
+  // REQUIRES: all keys of a sequence have the same tag, and `record` is a whole key.
+  Result<> PutInOrder(const std::string& sequence, formats::Record record, Done done = {});
+  Result<> DeleteInOrder(const std::string& sequence, std::string key, Before before = {},
+                         Done done = {});
 
   // Sends what is in memory. Call it before a pause, and now and then during one.
   Result<> Flush();
@@ -102,12 +107,27 @@ class BulkWriter {
     decltype(CollectionWriter::Whole::commit) commit{};  // Only of a collection.
     std::optional<Version> if_version{};
     Write* follower = nullptr;  // The key's next write, while it waits for this one.
+    std::string sequence{};     // The name of its sequence, or empty.
+    bool goes_alone = false;    // True if it belongs to a sequence, and its batch has failed.
     bool is_saved = false;
     bool may_be_applied = false;  // By an attempt whose id the cluster has forgotten.
     std::optional<Answer> answer{};
 
     [[nodiscard]] size_t bytes() const;
     [[nodiscard]] KeyContent after() const;
+  };
+
+  // While none of its writes is sent, the first one that waits is also in `unsent_`. It stands for
+  // the others there.
+  struct Sequence {
+    std::deque<Write*> waiting{};
+    size_t sent = 0;  // How many of its writes are in `queue_` or `in_flight_`, or have failed.
+  };
+
+  // Writes that must not be divided among batches.
+  struct Group {
+    size_t writes = 0;
+    size_t bytes = 0;
   };
 
   struct Request {
@@ -121,8 +141,12 @@ class BulkWriter {
 
   Result<> Add(Write write, Before before);
   void AddUnsent(Write& write);
+  void AddToSequence(Write& write);
+  void ReturnToSequence(Write& write);
+  void LeaveSequence(const Write& write);
+  Group TakeGroup(Write& first, std::vector<Write*>& writes);
   Result<> Save(const std::vector<Write*>& writes);
-  void Enqueue(const std::vector<Write*>& writes);
+  void Enqueue(const std::vector<Write*>& firsts);
   void EnqueueUnsent();
   Result<> RunUntil(absl::FunctionRef<bool()> holds);
   void SendNext();
@@ -141,11 +165,13 @@ class BulkWriter {
   std::optional<KeyPlacement> placement_;  // Without it, each write is sent alone.
 
   // A write is in `pending_` until it and all before it have answers. Until it has its own, it is
-  // also a follower, or in one of `unsent_`, `queue_` and `in_flight_`.
+  // also a follower, or waits in its sequence, or is in one of `unsent_`, `queue_` and
+  // `in_flight_`.
   std::deque<Write> pending_;
   std::unordered_map<std::string_view, Write*> by_key_;  // The latest of each key.
   size_t window_ = kFirstWindow;                         // The most writes in `pending_`.
   size_t pending_bytes_ = 0;
+  std::unordered_map<std::string, Sequence> sequences_;  // Those with unanswered writes.
   std::vector<Write*> unsent_;
   size_t unsent_bytes_ = 0;
   std::deque<Request> queue_;

@@ -177,8 +177,11 @@ Result<> ResolvePaths(CommandLine& line, std::string_view home,
 }
 
 bool LacksValue(const CommandLine& line) {
-  return line.command->name == "put" && line.arguments.size() < 2 && !line.Has("file") &&
-         !line.Has("empty");
+  if (line.Has("file") || line.Has("empty")) return false;
+  const std::string_view name = line.command->name;
+  const std::vector<std::string>& arguments = line.arguments;
+  if (name == "events") return arguments.size() == 2 && arguments[0] == "append";
+  return (name == "put" || name == "append") && arguments.size() < 2;
 }
 
 Result<std::string> DatabasePrefixOf(const CommandLine& line) {

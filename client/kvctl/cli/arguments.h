@@ -85,7 +85,7 @@ Result<> TakeOption(const CommandLine& line, std::string_view option, Parse pars
 Result<> ResolvePaths(CommandLine& line, std::string_view home,
                       std::vector<std::string>* warnings = nullptr);
 
-// Whether the command line is a put command that has no value yet.
+// Whether the command line is a put or an append that has no value yet.
 [[nodiscard]] bool LacksValue(const CommandLine& line);
 
 // What the keys of the database of --db begin with; empty without that option.

@@ -74,6 +74,8 @@ constexpr auto kCommandsElsewhere = std::to_array<Word>({
     {"setex", "did you mean 'put KEY VALUE --ttl TTL'?"},
     {"lease", "did you mean 'put KEY VALUE --ttl TTL', or 'session'?"},
     {"multi", "did you mean 'txn'?"},
+    {"append", "did you mean 'events append LOG VALUE'?"},
+    {"tail", "did you mean 'events read LOG --follow'?"},
     {"dump", "did you mean 'export'?"},
     {"load", "did you mean 'import'?"},
     {"subscribe", "did you mean 'watch'?"},

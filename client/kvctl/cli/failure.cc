@@ -38,9 +38,10 @@ std::string ReasonOf(const client::Error& error) {
 
 // Whether the protocol defines this metadata field as a number. A node named "7" stays a string.
 bool IsNumeric(const std::string& field) {
-  constexpr std::array kFields = {
-      "actual_version", "base",      "column",    "done_below",   "epoch",   "job",         "limit",
-      "line",           "from_line", "partition", "records_left", "replica", "script_line", "term"};
+  constexpr std::array kFields = {"actual_version", "base",      "column",        "done_below",
+                                  "epoch",          "job",       "limit",         "line",
+                                  "from_line",      "partition", "records_left",  "replica",
+                                  "script_line",    "term",      "last_position", "next_position"};
   return std::ranges::find(kFields, field) != kFields.end();
 }
 

@@ -65,6 +65,11 @@ ordered_json KeyObject(std::string_view key, std::optional<std::string_view> val
   return object;
 }
 
+ordered_json EventLogObject(std::string_view log) {
+  const ordered_json key = KeyObject(log);
+  return {{"log", key["key"]}, {"encoding", key["encoding"]}};
+}
+
 void AddExpires(ordered_json& object, const std::optional<client::Expires>& expires) {
   if (!expires) return;
   object["expires_in_ms"] = expires->in.count();

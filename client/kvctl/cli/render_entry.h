@@ -63,6 +63,10 @@ struct EntryView {
 // {"key":...,"value":...,"encoding":...}. Key and value are both base64 unless both are UTF-8.
 [[nodiscard]] nlohmann::ordered_json KeyObject(std::string_view key,
                                                std::optional<std::string_view> value = {});
+
+// {"log":...,"encoding":...}, for the name of an event log.
+[[nodiscard]] nlohmann::ordered_json EventLogObject(std::string_view log);
+
 void AddExpires(nlohmann::ordered_json& object, const std::optional<client::Expires>& expires);
 void AddServed(nlohmann::ordered_json& object, const client::Served& served);
 

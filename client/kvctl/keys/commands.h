@@ -3,8 +3,10 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/kvctl/cli/command_line.h"
@@ -25,6 +27,14 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec DuCommand();
 
 Result<> DeletePrefix(Session& session, const CommandLine& line);
+
+// Whether the value of a write comes from standard input. `at` is the index of the argument VALUE.
+[[nodiscard]] bool TakesValueFromInput(const CommandLine& line, size_t at);
+
+// Returns the value of a write: the argument at the index `at`, standard input, --file or --empty.
+// Errors begin with `command`.
+Result<std::string> ValueArgumentOf(Session& session, const CommandLine& line, size_t at,
+                                    std::string_view command);
 
 // The argument BY of incr, or 1.
 Result<int64_t> SummandOf(const CommandLine& line);

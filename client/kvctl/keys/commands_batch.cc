@@ -49,6 +49,7 @@ std::span<const CommandSpec> BatchItemCommands() {
       ItemCommand("incr", "KEY [BY]", 2, {kTtl, kTtlIfNew, kKeepTtl, kExpiresAt}),
       ItemCommand("ttl", "KEY --set TTL", 1, {kSetTtl, kExpiresAt, kClearTtl, kIfEnd}),
       CheckItemCommand(),
+      ItemCommand("append", "LOG VALUE", 2, {{"file", 0, "FILE"}, {"empty"}, kTtl, kExpiresAt}),
   };
   return commands;
 }
@@ -59,8 +60,8 @@ Result<CommandLine> ParseItem(const std::vector<std::string>& words) {
   const auto commands = BatchItemCommands();
   const auto command = std::ranges::find(commands, name, &CommandSpec::name);
   if (command == commands.end()) {
-    return UsageFailure(
-        fmt::format("{} is not one of put, del, incr, ttl, check", config::InQuotes(words[0])));
+    return UsageFailure(fmt::format("{} is not one of put, del, incr, ttl, check, append",
+                                    config::InQuotes(words[0])));
   }
   if (words.size() == 1) {
     return UsageFailure(fmt::format("no key; an item is one line or one quoted argument: \"{} {}\"",
@@ -96,7 +97,7 @@ Result<> CheckItemIsUtf8(const formats::Words& words) {
 
 Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
   if (line.arguments.size() + line.options.count("file") + line.options.count("empty") != 2) {
-    return UsageFailure("put: give one of VALUE, --file, --empty");
+    return UsageFailure(fmt::format("{}: give one of VALUE, --file, --empty", line.command->name));
   }
   item.value = line.arguments.size() == 2 ? line.arguments[1] : "";
   const std::string* file = line.Value("file");
@@ -108,7 +109,8 @@ Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
 // Sets the action of `item` from `line`. REQUIRES: the conditions of `item` are already set.
 Result<> TakeItemAction(const CommandLine& line, client::BatchItem& item) {
   const std::string_view name = line.command->name;
-  if (name == "put") return TakeItemValue(line, item);
+  if (name == "append") item.action = client::BatchItem::Action::kAppend;
+  if (name == "put" || name == "append") return TakeItemValue(line, item);
   if (name == "incr") {
     item.action = client::BatchItem::Action::kIncrement;
     KVD_ASSIGN_OR_RETURN(item.by, SummandOf(line));
@@ -266,11 +268,20 @@ Failure FailedItem(const std::vector<client::BatchItem>& items, const std::strin
   return WithFailedKey(NotWritten("written", key, wanted, actual), key);
 }
 
+void AddEventPositions(nlohmann::ordered_json& object, const client::EventPositions& positions) {
+  for (const auto& [log, position] : positions) {
+    nlohmann::ordered_json of_log = EventLogObject(log);
+    of_log["position"] = position;
+    object["positions"].push_back(std::move(of_log));
+  }
+}
+
 Result<> ReportItems(Session& session, const CommandLine& line, size_t items,
                      const client::BatchAnswer& answer) {
   const std::string done = fmt::format("the batch was written (version {})", answer.version);
   if (session.json()) {
     nlohmann::ordered_json object{{"written", true}, {"items", items}, {"version", answer.version}};
+    AddEventPositions(object, answer.positions);
     AddServed(object, answer.served);
     return session.Print(object.dump() + "\n", done);
   }
@@ -283,6 +294,7 @@ Result<> ReportItems(Session& session, const CommandLine& /*line*/, size_t items
   const std::string done = "the transaction was written";
   if (!session.json()) return session.PrintUnlessQuiet("OK\n", done);
   nlohmann::ordered_json object{{"written", true}, {"items", items}};
+  AddEventPositions(object, answer.positions);
   if (!answer.served.owner.empty()) AddServed(object, answer.served);
   return session.Print(object.dump() + "\n", done);
 }
@@ -333,6 +345,7 @@ CommandSpec BatchCommand() {
               "  incr KEY [BY]       as kvctl incr, but the sum is not printed\n"
               "  ttl KEY --set TTL   or --expires-at, --clear; the key must exist\n"
               "  check KEY           writes nothing; its conditions must hold\n"
+              "  append LOG VALUE    as kvctl events append; conditions apply to its counter\n"
               "Conditions are --if-absent, --if-exists, --if-version N and --if-value TEXT.\n"
               "Quotes and comments are those of shells.\n"
               "\n"
@@ -352,27 +365,29 @@ CommandSpec BatchCommand() {
 }
 
 CommandSpec TxnCommand() {
-  return {
-      .name = "txn",
-      .run = WriteItems<client::TransactAnswer, &client::Client::Transact>,
-      .usage = "ITEM... | - | --file FILE",
-      .text = "write any keys, all or none",
-      .more =
-          "The items are those of kvctl batch: put, del, incr, ttl, check, with conditions.\n"
-          "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
-          "condition did not hold: then nothing is written. kvctl get reads several keys\n"
-          "at one moment, and with --with-meta shows their versions.\n"
-          "\n"
-          "Up to 16 further items may check a prefix, as it is before the writes:\n"
-          "  check --prefix PREFIX --if-empty",
-      .examples = {"kvctl txn \"put alice 70\" \"put bob 30\"",
-                   "kvctl txn \"put alice 60 --if-value 70\" \"put bob 40 --if-value 30\"",
-                   "kvctl txn \"put order:7 book\" \"incr orders\"", "kvctl txn --file order.txt"},
-      .max_arguments = CommandSpec::kAnyNumber,
-      .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
-                  kIfLockHeld,
-                  kRequestId,
-                  kKeyEncoding}};
+  return {.name = "txn",
+          .run = WriteItems<client::TransactAnswer, &client::Client::Transact>,
+          .usage = "ITEM... | - | --file FILE",
+          .text = "write any keys, all or none",
+          .more =
+              "The items are those of kvctl batch: put, del, incr, ttl, check and append.\n"
+              "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
+              "condition did not hold: then nothing is written. kvctl get reads several keys\n"
+              "at one moment, and with --with-meta shows their versions. All logs of a\n"
+              "transaction have the same tag. -o json shows the positions of its events.\n"
+              "\n"
+              "Up to 16 further items may check a prefix, as it is before the writes:\n"
+              "  check --prefix PREFIX --if-empty",
+          .examples = {"kvctl txn \"put alice 70\" \"put bob 30\"",
+                       "kvctl txn \"put alice 60 --if-value 70\" \"put bob 40 --if-value 30\"",
+                       "kvctl txn \"put order:7 book\" \"incr orders\"",
+                       "kvctl txn \"put order:8 pen\" \"append {orders}/events 'placed 8'\"",
+                       "kvctl txn --file order.txt"},
+          .max_arguments = CommandSpec::kAnyNumber,
+          .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
+                      kIfLockHeld,
+                      kRequestId,
+                      kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -43,28 +43,6 @@ Result<std::string> Bounded(StatusOr<std::string> bytes, const std::string& file
                                     : "more than " + FormatBytes(client::kMaxValueBytes));
 }
 
-bool TakesInput(const CommandLine& line) {
-  const std::string* file = line.Value("file");
-  return file != nullptr ? *file == "-" : line.arguments.size() == 2 && line.arguments[1] == "-";
-}
-
-Result<std::string> ValueOf(Session& session, const CommandLine& line) {
-  const std::string* file = line.Value("file");
-  const bool argument = line.arguments.size() == 2;
-  const int places = (argument ? 1 : 0) + (file != nullptr ? 1 : 0) + (line.Has("empty") ? 1 : 0);
-  if (places == 0) {
-    return UsageFailure(
-        "put: no value; give it as an argument, or - for standard input, --file FILE, "
-        "or --empty");
-  }
-  if (places > 1)
-    return UsageFailure("put: more than one value; give one of VALUE, --file, --empty");
-  if (line.Has("empty")) return std::string();
-  if (TakesInput(line)) return Bounded(session.console().ReadIn(client::kMaxValueBytes), "");
-  if (file != nullptr) return Bounded(ReadFile(*file, client::kMaxValueBytes), *file);
-  return line.arguments[1];
-}
-
 // The lock's key may be in another partition, so this put is a transaction, which has no version.
 Result<> PutUnderLock(Session& session, const std::string& key, const std::string& value,
                       const client::WriteOptions& write, const client::BatchItem& guard) {
@@ -83,14 +61,14 @@ Result<> PutUnderLock(Session& session, const std::string& key, const std::strin
 }
 
 Result<> Put(Session& session, const CommandLine& line) {
-  if (TakesInput(line)) session.TakeInput();
+  if (TakesValueFromInput(line, 1)) session.TakeInput();
   KVD_ASSIGN_OR_RETURN(const auto guard, GuardOf(session.settings(), line));
   if (guard && line.Has("print-version")) {
     return UsageFailure(
         "put: with --if-lock-held the version is not known; leave out --print-version");
   }
   KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
-  KVD_ASSIGN_OR_RETURN(const std::string value, ValueOf(session, line));
+  KVD_ASSIGN_OR_RETURN(const std::string value, ValueArgumentOf(session, line, 1, "put"));
   session.StartClock();
   KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
   if (guard) return PutUnderLock(session, key, value, write, *guard);
@@ -293,6 +271,33 @@ std::vector<CommandSpec> KeyCommands() {
        .options = {kSetTtl, kExpiresAt, kClearTtl, kIfVersion, kIfValue, kIfEnd, kRequestId,
                    kKeyEncoding}},
   };
+}
+
+bool TakesValueFromInput(const CommandLine& line, size_t at) {
+  const std::string* file = line.Value("file");
+  return file != nullptr ? *file == "-" : line.arguments.size() > at && line.arguments[at] == "-";
+}
+
+Result<std::string> ValueArgumentOf(Session& session, const CommandLine& line, size_t at,
+                                    std::string_view command) {
+  const std::string* file = line.Value("file");
+  const bool argument = line.arguments.size() > at;
+  const int places = (argument ? 1 : 0) + (file != nullptr ? 1 : 0) + (line.Has("empty") ? 1 : 0);
+  if (places == 0) {
+    return UsageFailure(fmt::format(
+        "{}: no value; give it as an argument, or - for standard input, --file FILE, or --empty",
+        command));
+  }
+  if (places > 1) {
+    return UsageFailure(
+        fmt::format("{}: more than one value; give one of VALUE, --file, --empty", command));
+  }
+  if (line.Has("empty")) return std::string();
+  if (TakesValueFromInput(line, at)) {
+    return Bounded(session.console().ReadIn(client::kMaxValueBytes), "");
+  }
+  if (file != nullptr) return Bounded(ReadFile(*file, client::kMaxValueBytes), *file);
+  return line.arguments[at];
 }
 
 Result<int64_t> SummandOf(const CommandLine& line) {

@@ -11,6 +11,7 @@
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/bulk_writer.h"
 #include "client/kvctl/bulk/impact.h"
+#include "client/kvctl/bulk/scan_deleter.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
@@ -134,12 +135,13 @@ class PrefixDeletion {
     const LastWords words(InterruptedText(session_, "run it again to delete the rest"));
     const uint64_t kept_before = writer_.totals().kept;
     bool has_found = false;
-    const Result<> walked =
-        Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads, "deleting",
-             [&](const Entries& entries) {
-               has_found |= !entries.empty();
-               return writer_.DeleteScanned(entries);
-             });
+    ScanDeleter deleter(writer_);
+    Result<> walked = Walk(recorder_.is_recording() ? client::Want::kValues : client::Want::kHeads,
+                           "deleting", [&](const Entries& entries) {
+                             has_found |= !entries.empty();
+                             return deleter.DeletePage(entries);
+                           });
+    if (walked.ok()) walked = deleter.Finish();
     const Result<> answered = writer_.AwaitAll();
     deleted_ = writer_.totals().deleted;
     kept_ = writer_.totals().kept - kept_before;

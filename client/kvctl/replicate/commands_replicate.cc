@@ -17,6 +17,7 @@
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/keys/other_databases.h"
+#include "client/kvctl/keys/split_log.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/replicator.h"
 #include "client/kvctl/replicate/second_cluster.h"
@@ -227,6 +228,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   monitor.EraseLine();
   if (!saved) session.Note("the state of this copy is kept in " + name);
   WarnIfDatabaseIsLeftOut(session, line, prefix);
+  WarnIfPrefixSplitsLog(session, prefix);
   WarnIfPrefixBeginsOtherDatabases(session, prefix);
   NoteIfNoClientMayUse(target, prefix);
 

@@ -108,7 +108,7 @@ Result<> Replicator::Step() {
 }
 
 Result<> Replicator::FollowPlainly(Duration wait) {
-  KVD_ASSIGN_OR_RETURN(const Arrived arrived, Gather(wait));
+  KVD_ASSIGN_OR_RETURN(Arrived arrived, Gather(wait));
   return arrived.token.empty() ? Ok() : Apply(arrived);
 }
 
@@ -124,6 +124,7 @@ Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
     for (client::WatchEvent& event : update->events) {
       const bool is_restart = event.kind == client::WatchEvent::Kind::kRestart;
       arrived.has_restart |= is_restart;
+      arrived.is_catching_up |= event.catching_up;
       arrived.bytes += event.key.size() + event.value.size();
       if (is_restart || !PrefixCovers(saved_.prefix, event.key)) continue;
       arrived.changes[event.key] = ChangeOfEvent(event);
@@ -135,7 +136,8 @@ Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
   return arrived;
 }
 
-Result<> Replicator::Apply(const Arrived& arrived) {
+Result<> Replicator::Apply(Arrived& arrived) {
+  KVD_RETURN_IF_ERROR(GuardCounters(arrived.changes, arrived.is_catching_up));
   KVD_RETURN_IF_ERROR(Write(arrived.changes));
   place_.state.token = arrived.token;
   place_.state.needs_sweep |= arrived.has_restart;
@@ -157,11 +159,12 @@ Result<> Replicator::SweepOnePage() {
     KVD_ASSIGN_OR_RETURN(const bool is_equal, collections_.IsEqual(pair));
     if (!is_equal) merged.unequal.push_back(pair);
   }
-  if (const KeyChanges mends = MendsOf(merged, place_.repairs); !mends.empty()) {
+  if (KeyChanges mends = MendsOf(merged, place_.repairs); !mends.empty()) {
     // Mends belong to no update. The page is compared again once the standby knows that.
     if (FollowsWholeUpdates()) return StopWholeUpdates();
     // The source may have gone back in time since the last update.
     KVD_RETURN_IF_ERROR(watch_.Confirm());
+    KVD_RETURN_IF_ERROR(GuardCounters(mends, /*may_lack_events=*/true));
     KVD_RETURN_IF_ERROR(Write(mends));
     KVD_RETURN_IF_ERROR(clocks_.ReadBack(mends));
   }
@@ -185,6 +188,13 @@ void Replicator::PublishTime() {
   if (place_.state.needs_repair || clocks_.has_lost()) return;
   place_.state.as_of_ms = place_.as_of_ms;
   monitor_.OnCopied(place_.as_of_ms);
+}
+
+// The first copy goes without the guard, which would copy the events of a large log twice.
+Result<> Replicator::GuardCounters(KeyChanges& changes, bool may_lack_events) {
+  const bool is_first_copy =
+      place_.state.as_of_ms == 0 && !place_.state.needs_repair && Phase() == CopyPhase::kCopying;
+  return is_first_copy ? Ok() : counter_guard_.Prepare(changes, may_lack_events);
 }
 
 Result<> Replicator::Write(const KeyChanges& changes) {
@@ -244,8 +254,13 @@ Result<> Replicator::FinishUpdate() {
 // Keeps the update if it has to be written again, because the target may have lost some of it.
 Result<> Replicator::WriteAndConfirmUpdate() {
   if (!since_unconfirmed_) since_unconfirmed_.emplace();
+  CounterDelay counters;
+  KVD_RETURN_IF_ERROR(update_file_.Read([&](const UpdateEntry& entry) {
+    if (const auto* changes = std::get_if<KeyChanges>(&entry)) counters.Survey(*changes);
+    return Ok();
+  }));
   KVD_RETURN_IF_ERROR(
-      update_file_.Read([this](UpdateEntry& entry) { return WriteUpdateEntry(entry); }));
+      update_file_.Read([&](UpdateEntry& entry) { return WriteUpdateEntry(entry, counters); }));
   KVD_ASSIGN_OR_RETURN(const bool is_written, collections_.FinishFetched());
   if (is_written) {
     OnWholeUpdate(*unfinished_);
@@ -257,8 +272,11 @@ Result<> Replicator::WriteAndConfirmUpdate() {
   return Ok();
 }
 
-Result<> Replicator::WriteUpdateEntry(UpdateEntry& entry) {
-  if (const auto* changes = std::get_if<KeyChanges>(&entry)) return Write(*changes);
+Result<> Replicator::WriteUpdateEntry(UpdateEntry& entry, CounterDelay& counters) {
+  if (auto* const changes = std::get_if<KeyChanges>(&entry)) {
+    counters.Rearrange(*changes);
+    return Write(*changes);
+  }
   auto* const fetched = std::get_if<CollectionPage>(&entry);
   if (fetched == nullptr) return Ok();
   clocks_.OnWrite({{fetched->key, {.expires_at_ms = fetched->page.root.expires_at}}});

@@ -12,6 +12,9 @@
 // the target that it begins, writes the update, has it confirmed, and notes its end. The first copy
 // and sweeps use a plain watch, so a standby is complete only after the whole update that follows.
 //
+// Once the first copy is complete, the counter of an event log is never written before its events:
+// see log_order.h and counter_guard.h.
+//
 // The state file only ever lags behind the target, so the process may be killed at any moment.
 //
 // Threading: confined to the main thread.
@@ -28,6 +31,8 @@
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/copy_state.h"
+#include "client/kvctl/replicate/counter_guard.h"
+#include "client/kvctl/replicate/log_order.h"
 #include "client/kvctl/replicate/page_merge.h"
 #include "client/kvctl/replicate/source_watch.h"
 #include "client/kvctl/replicate/standby_reporter.h"
@@ -64,7 +69,8 @@ class Replicator {
     KeyChanges changes{};
     size_t bytes = 0;
     bool has_restart = false;
-    std::string token{};  // Empty: no update has arrived.
+    bool is_catching_up = false;  // Some changes were read from the source's stored state.
+    std::string token{};          // Empty: no update has arrived.
     UnixMillis as_of_ms = 0;
   };
 
@@ -82,17 +88,18 @@ class Replicator {
   Result<> Step();
   Result<> FollowPlainly(Duration wait);
   Result<Arrived> Gather(Duration wait);
-  Result<> Apply(const Arrived& arrived);
+  Result<> Apply(Arrived& arrived);
   Result<> SweepOnePage();
   void EndSweep();
   void PublishTime();
+  Result<> GuardCounters(KeyChanges& changes, bool may_lack_events);
   Result<> Write(const KeyChanges& changes);
 
   [[nodiscard]] bool FollowsWholeUpdates() const;
   Result<> FollowWholeUpdates(Duration wait);
   Result<> FinishUpdate();
   Result<> WriteAndConfirmUpdate();
-  Result<> WriteUpdateEntry(UpdateEntry& entry);
+  Result<> WriteUpdateEntry(UpdateEntry& entry, CounterDelay& counters);
   void OnWholeUpdate(const UpdateSummary& update);
   void DropUpdate();
   Result<> StopWholeUpdates();
@@ -120,6 +127,7 @@ class Replicator {
   CopyClaimKeeper claim_{monitor_, saved_, file_.name()};
   TargetWriter writer_{monitor_, recorder_, claim_};
   CollectionCopier collections_{monitor_, recorder_, claim_, watch_, writer_};
+  CounterGuard counter_guard_{monitor_, [this](const KeyChanges& events) { return Write(events); }};
   ClockCheck clocks_{monitor_};
   UpdateFile update_file_{file_.name()};
   UpdateReceiver receiver_{monitor_, collections_, update_file_, saved_.prefix};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/replicate/log_order.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,20 +32,26 @@ client::Error WithKeyAndAdvice(client::Error error, const std::string& key) {
 }
 
 Result<> TargetWriter::Write(const KeyChanges& changes) {
-  bool has_written = false;
-  for (const auto& [key, change] : changes) {
-    if (change.has_parts) continue;
-    has_written = true;
-    const auto count = [this, is_deletion = !change.value](const std::string&, bool) {
-      monitor_.CountWrite(is_deletion);
-    };
-    KVD_RETURN_IF_ERROR(
-        change.value ? writer_.Put(RecordOfKey(key, *change.value, change.expires_at_ms), {}, count)
-                     : writer_.Delete(key, {}, count));
+  const WriteOrder order = OrderOfWrites(changes);
+  for (const auto* change : order.unordered) {
+    KVD_RETURN_IF_ERROR(Add("", change->first, change->second));
+  }
+  for (const auto& [log, of_log] : order.logs) {
+    const std::string name(log);
+    for (const auto* change : of_log) KVD_RETURN_IF_ERROR(Add(name, change->first, change->second));
   }
   KVD_RETURN_IF_ERROR(writer_.AwaitAll());
-  if (has_written) monitor_.target().outage.OnAnswer();
+  if (!order.unordered.empty() || !order.logs.empty()) monitor_.target().outage.OnAnswer();
   return monitor_.Tick();
+}
+
+Result<> TargetWriter::Add(const std::string& log, const std::string& key,
+                           const KeyChange& change) {
+  const auto count = [this, is_deletion = !change.value](const std::string&, bool) {
+    monitor_.CountWrite(is_deletion);
+  };
+  if (!change.value) return writer_.DeleteInOrder(log, key, {}, count);
+  return writer_.PutInOrder(log, RecordOfKey(key, *change.value, change.expires_at_ms), count);
 }
 
 Result<Duration> TargetWriter::AwaitTurn() {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <optional>
 #include <string>
 
@@ -12,19 +11,11 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
+#include "client/kvctl/replicate/key_change.h"
 #include "client/watch.h"
 #include "common/clock.h"
 
 namespace kvd::kvctl {
-
-struct KeyChange {
-  std::optional<std::string> value{};  // nullopt: delete the key.
-  UnixMillis expires_at_ms = 0;        // 0: the key does not expire.
-  bool has_parts = false;              // The key is a large collection, and `value` is empty.
-};
-
-// One change per key, so that their order does not matter.
-using KeyChanges = std::map<std::string, KeyChange>;
 
 // Each write to the target takes a round trip and an fsync, so up to this much is written together.
 inline constexpr size_t kMostGatheredKeys = 4000;
@@ -43,11 +34,14 @@ class TargetWriter : private Patience {
         claim_(claim),
         writer_(monitor.target().session, {.recorder = &recorder, .patience = this}) {}
 
-  // Returns when all changes without parts are applied. Fails if a write is refused for good; no
-  // key is ever skipped.
+  // Returns when all changes without parts are applied, those of event logs in the order of
+  // log_order.h. Fails if a write is refused for good; no key is ever skipped.
   Result<> Write(const KeyChanges& changes);
 
  private:
+  // `log` is the name of the event log that the key belongs to, or empty.
+  Result<> Add(const std::string& log, const std::string& key, const KeyChange& change);
+
   Result<Duration> AwaitTurn() override;
   Result<> OnWait(Duration waited) override;
   void OnError(const client::Error& error, const std::string& key) override;

@@ -31,9 +31,8 @@ formats::Hash ClassifyHashAfter(const formats::Words& words) {
   if (!line.ok()) return formats::Hash::kWord;
   const CommandSpec* command = line->command;
   if (command == nullptr) return formats::Hash::kComment;
-  if (command->name == "put") {
-    return LacksValue(*line) ? formats::Hash::kWord : formats::Hash::kComment;
-  }
+  if (LacksValue(*line)) return formats::Hash::kWord;
+  if (command->name == "put") return formats::Hash::kComment;
   if (line->arguments.size() >= command->max_arguments) return formats::Hash::kComment;
   const bool lacks_key =
       line->arguments.empty() && command->choices == "KEY" && !line->Has("prefix");

@@ -18,6 +18,7 @@
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/keys/split_log.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/commands.h"
@@ -177,6 +178,7 @@ Result<> Export(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(const ExportFormat format, ExportFormatOf(line, name));
   if (name.ends_with(".json"))
     session.Note("the file has a JSON object per line; jq -s makes an array of them");
+  WarnIfPrefixSplitsLog(session, query.range.prefix);
   const auto target = FileToReplace(name);
   if (!target) {
     if (!line.Has("resume")) return ExportToStream(session, query, format, name);

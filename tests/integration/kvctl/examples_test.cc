@@ -73,6 +73,12 @@ const std::vector<Step>& ManyKeys() {
       {R"(kvctl txn "put alice 70" "put bob 30")"},
       {R"(kvctl txn "put alice 60 --if-value 70" "put bob 40 --if-value 30")"},
       {R"(kvctl txn "put order:7 book" "incr orders")"},
+      {R"(kvctl txn "put order:8 pen" "append {orders}/events 'placed 8'")"},
+      {R"(kvctl events append {orders}/events "placed 17")"},
+      {"kvctl events read {orders}/events --after 0 --limit 100"},
+      {"kvctl events read {orders}/events --follow -o json"},
+      {"kvctl events trim {orders}/events --through 1"},
+      {"kvctl events repair {orders}/events"},
       {"kvctl txn --file order.txt"},
       {"kvctl batch --file order.txt"},
       {R"(kvctl batch "check {u7}:state --if-value paid" "del {u7}:cart")"},
@@ -243,6 +249,7 @@ class ExamplesTest : public ::testing::Test {
         bench) command kvctl "$@" --records 500 --duration 100ms ;;
         join | leave | replace) command kvctl "$@" --yes --wait ;;
         del) [[ $2 != --prefix ]] || set -- "$@" --yes; command kvctl "$@" ;;
+        events) [[ "$*" != *--follow* ]] || set -- "$@" --limit 1; command kvctl "$@" ;;
         undo) command kvctl "$@" --yes ;;
         replicate) [[ "$*" == *--once ]] || set -- "$@" --standby --once
           command kvctl "${@/10.1.0.1:7400/$(<standby)}" ;;
@@ -334,7 +341,7 @@ std::vector<std::string> ExamplesOfKvd() {
 
 TEST_F(ExamplesTest, OfTheDaemon) {
   const std::string check = "kvd --config cluster.yaml --node n1 --check-config";
-  ASSERT_THAT(ExamplesOfKvd(), ElementsAre("kvd --dev", check));
+  ASSERT_THAT(ExamplesOfKvd(), ElementsAre("kvd --dev", "kvd --dev --listen 127.0.0.1:0", check));
   const Cluster cluster({.nodes = 1, .start = false});
   std::filesystem::copy(cluster.file(), folder_.path() / "cluster.yaml");
   const Finished checked = Run(check);

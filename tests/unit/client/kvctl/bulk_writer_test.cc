@@ -5,11 +5,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tests/unit/client/kvctl/run_world.h"
 
@@ -87,6 +89,37 @@ TEST_F(BulkWriterTest, ADeletionIsSentAloneIfAFullDiskRefusesItsBatch) {
   PutLine(writer, 2, "{t}b", "v");
   EXPECT_TRUE(writer.AwaitAll().ok());
   EXPECT_EQ(ValueOf("{t}a"), "absent");
+}
+
+TEST_F(BulkWriterTest, ASequenceIsWrittenInItsOrderAlsoAfterARefusedBatch) {
+  BulkWriter writer(session_, {});
+  WarmUp(writer);
+  node_.RefuseNext(1, {.reason = Reason::kDiskFull, .message = "full"});
+  constexpr int kKeys = 40;
+  for (int key = kKeys; key > 0; --key) {
+    const formats::Record record =
+        RecordOfKey("{t}" + std::to_string(key), std::string(20'000, 'v'), 0);
+    ASSERT_TRUE(writer.PutInOrder("log", record).ok());
+  }
+  ASSERT_TRUE(writer.AwaitAll().ok());
+  std::vector<Version> versions;
+  for (int key = kKeys; key > 0; --key) {
+    versions.push_back(session_.cluster().Get("{t}" + std::to_string(key))->entry.value().version);
+  }
+  EXPECT_TRUE(std::ranges::is_sorted(versions));
+  EXPECT_EQ(versions[kKeys - 2], versions[kKeys - 1]) << "later writes go in batches again";
+}
+
+TEST_F(BulkWriterTest, ASequenceEndsAtAWriteThatFails) {
+  BulkWriter writer(session_, {});
+  WarmUp(writer);
+  node_.RefuseNext(2, {.reason = Reason::kDiskFull, .message = "full"});
+  for (const char* key : {"{t}1", "{t}2", "{t}3"}) {
+    ASSERT_TRUE(writer.PutInOrder("log", RecordOfKey(key, "v", 0)).ok());
+  }
+  EXPECT_THAT(writer.AwaitAll().status().message, HasSubstr("{t}1"));
+  EXPECT_EQ(ValueOf("{t}2"), "absent");
+  EXPECT_EQ(ValueOf("{t}3"), "absent");
 }
 
 TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
