@@ -15,7 +15,7 @@ kvd_module(server/node
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
           core/outvoted.cc core/progress_meter.cc core/request_table.cc core/unaccepted_parts.cc
           core/ranges.cc core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
-          event_log/event_logs.cc event_log/log_admission.cc
+          event_log/event_logs.cc
           expiry/expiry.cc expiry/sweep_pace.cc
           locks/claim.cc locks/lock_table.cc
           optimistic/optimistic_reader.cc optimistic/shard_lookups.cc
@@ -31,7 +31,7 @@ kvd_module(server/node
           requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc
-          requests/shard_parts.cc requests/subrequests.cc
+          requests/event_log_admission.cc requests/shard_parts.cc requests/subrequests.cc
           scan/atomic_pages.cc scan/read_bounds.cc
           scan/batch_reader.cc scan/read_indexes.cc scan/scan_executor.cc scan/scan_gatherer.cc
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc

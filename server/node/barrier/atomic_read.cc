@@ -17,6 +17,7 @@
 #include "common/bytes.h"
 #include "common/features.h"
 #include "server/node/barrier/range_reservation.h"
+#include "server/node/barrier/range_turn.h"
 #include "server/node/core/full_link.h"
 #include "server/node/requests/refusals.h"
 
@@ -42,7 +43,7 @@ KeyWrite ItemToHold(const AtomicRead& read, size_t i) {
 std::vector<std::string> FurtherTurnKeys(const AtomicRead& read) {
   std::vector<std::string> keys;
   for (const RangeCheck& each : read.ranges) {
-    std::string key = std::max(each.range.start, std::string(1, '\0'));
+    std::string key = TurnKeyOf(each.range);
     if (std::ranges::count(read.keys, key) + std::ranges::count(keys, key) > 0) continue;
     keys.push_back(std::move(key));
   }

@@ -1,8 +1,6 @@
 // Serves a client's atomic read of named keys. A ReadBarrier locks the keys, and each owner returns
 // its values with the lock. If they do not fit one response, a PieceReader may take over.
-//
-// Callers take turns at a range by reserving its *turn key*, the first key that the range can have.
-// They thus wait in one queue, and not in that of every partition.
+// A read that reserves ranges also locks their turn keys, see range_turn.h.
 //
 // Pure. Threading: confined to the node.
 #pragma once

@@ -53,7 +53,9 @@ RangeCheckPurpose::Verdict RangeCheckPurpose::OnGranted(PartitionId partition,
 // older one's rerun would pass it, and each commit would from then on spoil another transaction.
 Errand RangeCheckPurpose::ReleaseRequest(PartitionId partition, Grant grant, bool is_intact) const {
   const bool passes = is_intact && first_changed_ == checks_.size();
-  return {partition, Release{.age = age(), .grant = grant, .spares_reservations = !passes}};
+  return {
+      partition,
+      Release{.age = age(), .grant = grant, .spares_reservations = has_reservation_ && !passes}};
 }
 
 Errand RangeCheckPurpose::CancelRequest(PartitionId partition) const {

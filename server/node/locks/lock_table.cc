@@ -193,6 +193,8 @@ void LockTable::Remove(PartitionId partition, const Place& place) {
 void LockTable::Renew(Claim& claim) const {
   claim.until = context_.now + lapse();
   if (!claim.reserves()) return;
+  // Before ranges are checked, they are scanned and all keys are prepared, in further round trips.
+  if (!claim.ranges.empty()) claim.until += 6 * replicas_->Slack();
   // A node that prepares a large write may be too busy to renew within one lapse.
   const Duration longest = kLongestReservation * lapse();
   claim.until =

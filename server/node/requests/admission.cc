@@ -13,7 +13,7 @@
 #include "server/node/cluster/copy_claim_table.h"
 #include "server/node/cluster/standby_fence.h"
 #include "server/node/core/validation.h"
-#include "server/node/event_log/log_admission.h"
+#include "server/node/requests/event_log_admission.h"
 #include "server/partition/append.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"

@@ -10,6 +10,8 @@
 #include <variant>
 
 #include "common/check.h"
+#include "common/event_log.h"
+#include "server/node/barrier/range_turn.h"
 #include "server/node/requests/refusals.h"
 #include "server/partition/append.h"
 #include "server/partition/rules.h"
@@ -40,6 +42,23 @@ std::optional<partition::Decision> RejectionIn(ErrandReply& vote) {
 bool ChecksRanges(const Request& request) {
   return std::ranges::any_of(RangesOf(request.operation),
                              [](const RangeCheck& check) { return !check.range.empty(); });
+}
+
+// Returns the vote of the intent that locks the highest event key of the logs of `appends`, which
+// is the likeliest to be a key that they need. Returns 0 if only `own` locks any.
+Index FindEventLock(const partition::Transactions& open, const partition::Mutation& appends,
+                    const Attempt& own) {
+  std::pair<uint64_t, Index> highest;
+  for (const KeyWrite& append : appends.writes) {
+    for (const auto& [vote, intent] : open.list().intents) {
+      if (intent->attempt == own) continue;
+      for (const KeyWrite& item : intent->items) {
+        const auto position = EventPositionOf(item.key, append.key);
+        if (position) highest = std::max(highest, std::pair(*position, vote));
+      }
+    }
+  }
+  return highest.second;
 }
 
 // Marks a participant's refusal, so that the asked node does not take it for one of the home.
@@ -113,6 +132,7 @@ void Coordinator::Begin(Ticket ticket, Request& request,
   const bool is_first = request.age.stamp == 0;
   shard_.locks.GiveAge(request);
   Running running{.ticket = ticket, .id = *request.id(), .term = shard_.TermOf(home)};
+  running.is_first = is_first;
   const bool must_lock =
       !RangesOf(request.operation).empty() &&
       (parts.size() == 1 || !partition::IsBroken(partition::RangeRule::kHomeDoesNotPrepare));
@@ -125,10 +145,39 @@ void Coordinator::Begin(Ticket ticket, Request& request,
     running.unprepared = std::move(parts.extract(home).mapped());
   }
   const Attempt attempt{home, shard_.router.AppliedOf(home), ++last_number_};
+  running.unsent = std::move(parts);
   const auto at = attempts_.emplace(attempt, std::move(running)).first;
-  for (auto& [partition, items] : parts) Prepare(at, partition, std::move(items));
+  auto turn = TurnForCommit(std::get<Command>(request.operation), request.age,
+                            shard_.context.topology->key_placement());
+  if (!turn) return PrepareAll(at, request);
+  at->second.end_of_range_turn = Errand{turn->partition, Release{.age = request.age}};
+  shard_.Send(*std::move(turn), shard_.DeadlineOfErrands(request),
+              [this, attempt](ErrandReply&& reply) { OnRangeTurn(attempt, std::move(reply)); });
+}
+
+// A turn only saves work, so the attempt also goes on if an older request has broken it.
+void Coordinator::OnRangeTurn(const Attempt& attempt, ErrandReply&& reply) {
+  const auto at = attempts_.find(attempt);
+  if (at == attempts_.end() || at->second.state != State::kPreparing) return;
+  const Request* request = shard_.Find(at->second.ticket);
+  auto* refusal = std::get_if<Refusal>(&reply);
+  if (request != nullptr && refusal == nullptr) return PrepareAll(at, *request);
+  if (request != nullptr) {
+    refusal->message = fmt::format(
+        "the transaction got no turn at a range that it checks and writes, so nothing is written: "
+        "{}",
+        refusal->message);
+    writes_.Refuse(at->second.ticket, *request, OfParticipant(std::move(*refusal), attempt.home));
+  }
+  Abort(at);
+}
+
+void Coordinator::PrepareAll(Attempts::iterator running, const Request& request) {
+  for (auto& [partition, items] : std::exchange(running->second.unsent, {})) {
+    Prepare(running, partition, std::move(items));
+  }
   if (partition::IsBroken(partition::RangeRule::kCheckBeforeVotes) && ChecksRanges(request))
-    CheckRanges(at, request);
+    CheckRanges(running, request);
 }
 
 void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
@@ -176,20 +225,27 @@ void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request)
     return Prepare(running, running->first.home, *std::exchange(items, std::nullopt));
   }
   const partition::Mutation& appends = running->second.appends;
-  const bool must_wait = !appends.writes.empty() && shard_.Reigns(running->first.home) &&
-                         !writes_.IsUnhindered(request, appends) &&
+  const Attempt& attempt = running->first;
+  if (appends.writes.empty() || !shard_.Reigns(attempt.home)) return Decide(running, {});
+  // Only the applier knows whether a lock on an event's key is in the way. If that has ended an
+  // attempt, the next one waits for the lock. Otherwise attempts would follow one another for as
+  // long as it lasts, and could keep its holder from ever finishing.
+  const Index blocked_by =
+      running->second.is_first ? 0 : FindEventLock(shard_.locks.Of(attempt.home), appends, attempt);
+  const bool must_wait = (blocked_by != 0 || !writes_.IsUnhindered(request, appends)) &&
                          !partition::IsBroken(partition::AppendRule::kDecideSkipsQueue);
-  must_wait ? AwaitTurn(running, request) : Decide(running, {});
+  must_wait ? AwaitTurn(running, request, blocked_by) : Decide(running, {});
 }
 
 // The Decide queues like a write, with the age of its transaction. The attempt still yields to
 // older ones meanwhile, so no cycle of waits lasts.
-void Coordinator::AwaitTurn(Attempts::iterator running, const Request& request) {
+void Coordinator::AwaitTurn(Attempts::iterator running, const Request& request, Index blocked_by) {
   auto& [attempt, state] = *running;
   std::vector<KeyWrite> items = state.appends.writes;
   if (state.unprepared) std::ranges::copy(state.unprepared->writes, std::back_inserter(items));
   Claim claim = Claim::Of(Claim::Kind::kWrite, items);
   claim.attempt = attempt;
+  claim.blocked_by = blocked_by;
   state.turn = {request.age, state.ticket};
   shard_.locks.Enqueue(attempt.home, state.ticket, std::move(claim));
 }
@@ -334,6 +390,7 @@ void Coordinator::End(Attempts::iterator running) {
   const std::vector<Ticket> next = std::move(running->second.next);
   LeaveQueue(running);
   if (running->second.check) barrier_.Cancel(*running->second.check);
+  if (auto& release = running->second.end_of_range_turn) shard_.SendAndForget(*std::move(release));
   attempts_.erase(running);
   for (const Ticket ticket : next) shard_.router.RouteElsewhere(ticket, shard_.context.now);
 }

@@ -59,6 +59,8 @@ class Coordinator final : public Executor {
     Term term = 0;
     State state = State::kPreparing;
     std::set<PartitionId> partitions = {};  // Those that have an intent, or may get one.
+    std::map<PartitionId, partition::Mutation> unsent = {};  // The parts that await a range's turn.
+    std::optional<Errand> end_of_range_turn = {};  // Set if the attempt itself has asked for one.
     std::vector<partition::Vote> votes = {};
     std::optional<partition::Mutation> unprepared = {};  // The home's items, kept for the Decide.
     Index decide = 0;                                    // The entry that proposes the commit.
@@ -66,6 +68,7 @@ class Coordinator final : public Executor {
     std::optional<LockTable::Place> turn = {};  // Set while the Decide waits in the home's queue.
     std::optional<BarrierId> check = {};        // Set once the ranges are being checked.
     bool is_checked = false;
+    bool is_first = false;          // Its request has had no earlier attempt here.
     std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
 
     void CheckState(State expected) const;
@@ -75,10 +78,12 @@ class Coordinator final : public Executor {
   [[nodiscard]] Running* FindRunning(PartitionId home, const RequestId& id);
   [[nodiscard]] std::optional<Refusal> RefuseMore(PartitionId home) const;
   void Begin(Ticket ticket, Request& request, std::map<PartitionId, partition::Mutation> parts);
+  void OnRangeTurn(const Attempt& attempt, ErrandReply&& reply);
+  void PrepareAll(Attempts::iterator running, const Request& request);
   void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
   void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
-  void AwaitTurn(Attempts::iterator running, const Request& request);
+  void AwaitTurn(Attempts::iterator running, const Request& request, Index blocked_by);
   void LeaveQueue(Attempts::iterator running);
   void CheckRanges(Attempts::iterator running, const Request& request);
   void OnChecked(const Attempt& attempt, RangeCheckPurpose::Outcome outcome);

@@ -1,4 +1,4 @@
-#include "server/node/event_log/log_admission.h"
+#include "server/node/requests/event_log_admission.h"
 
 #include <fmt/format.h>
 
