@@ -249,9 +249,9 @@ class BadInputTest(unittest.TestCase):
         site = Site(self)
         site.append(1, 10)
         site.out("events", "trim", LOG, "--through=4")
-        for follow in ([], ["--follow"]):
-            site.refusal(10, "--after 4\n", "events", "read", LOG, "--after=2", *follow)
-            site.refusal(10, "leave out --after", "events", "read", LOG, "--after=11", *follow)
+        for way in ("--limit=1", "--follow"):
+            site.refusal(10, "--after 4\n", "events", "read", LOG, "--after=2", way)
+            site.refusal(10, "leave out --after", "events", "read", LOG, "--after=11", way)
         error = json.loads(site.refusal(10, "error", "events", "read", LOG, "--after=0", "-ojson"))
         self.assertEqual([error["error"][field] for field in
                           ("reason", "next_position", "last_position")], ["HISTORY_LOST", 5, 10])
@@ -315,7 +315,7 @@ class BadInputTest(unittest.TestCase):
             "auth:", "  rules:", '    - { identity: "kvd://demo/admin/*", allow: [admin] }',
             *(f'    - {{ identity: "kvd://demo/client/{name}", allow: [{allow}], prefix: "{at}" }}'
               for name, allow, at in rules)]))
-        for words in (["init", site.cluster.file, "--admin=alice"],
+        for words in (["init", str(site.cluster.file), "--admin=alice"],
                       *(["issue", f"client/{name}"] for name, _, _ in rules)):
             subprocess.run([KVCTL, "-q", "cert", *words], cwd=certs.parent, env=site.environment,
                            check=True)
