@@ -131,14 +131,12 @@ struct Decision {
         return Impossible{
             "parts", "a part of the key is missing or wrong; delete or restore the key", bytes};
       case Kind::kBadCounter:
-        return Impossible{"counter",
-                          "it is the counter of an event log, but its value is no position; if the "
-                          "name is right, fix the counter with kvctl events repair",
+        return Impossible{"counter", "the counter of this event log is not a number from 0 up",
                           bytes};
       case Kind::kEventExists:
         return Impossible{"event",
                           "the counter of this event log is behind its events, so an append would "
-                          "overwrite one; fix the counter with kvctl events repair",
+                          "overwrite one",
                           bytes};
       case Kind::kNamesNewEvent:
         return Impossible{"append",

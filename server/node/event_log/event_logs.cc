@@ -11,6 +11,7 @@
 
 #include "common/bytes.h"
 #include "common/event_log.h"
+#include "server/node/requests/refusals.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -98,11 +99,11 @@ void EventLogs::OnCounter(Ticket ticket, const Result& counter) {
   const auto* found = std::get_if<Found>(&counter);
   const auto last = found != nullptr ? ParseEventCounter(found->value) : uint64_t{0};
   if (!last) {
-    const auto why =
-        partition::Decision{.kind = partition::Decision::Kind::kBadCounter}.impossible();
+    const partition::Decision why{.kind = partition::Decision::Kind::kBadCounter,
+                                  .bytes = std::string(KeyOf(operation))};
+    const bool trims = std::holds_alternative<EventLogTrim>(operation);
     return shard_.router.Finish(
-        ticket,
-        BadRequest(why->field, fmt::format("key {}: {}", Quoted(KeyOf(operation)), why->why)));
+        ticket, RefusalOf(*why.impossible(), shard_.RequestOf(ticket).partition, trims));
   }
   if (const auto* read = std::get_if<EventLogRead>(&operation)) {
     return BeginRead(ticket, *read, *last);

@@ -38,12 +38,21 @@ Refusal NoSnapshotInTime(const Context& context, const Request& request) {
   return refusal;
 }
 
+// Names the log in the command only if a shell passes that name on unchanged.
+std::string AdviceToRepair(const std::string& log) {
+  const bool is_plain = Quoted(log) == '"' + log + '"' && log.find('\'') == std::string::npos;
+  return fmt::format("; if the name is right, fix the counter with kvctl events repair {}",
+                     is_plain ? "'" + log + "'" : "NAME");
+}
+
 }  // namespace
 
-Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition) {
+Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition, bool is_write) {
   const std::string key = impossible.key.empty() ? "" : "key " + Quoted(impossible.key) + ": ";
+  const bool needs_repair = impossible.field == "counter" || impossible.field == "event";
   return RefusalOf(Reason::kBadRequest, partition,
-                   fmt::format("{}{}; not written", key, impossible.why),
+                   fmt::format("{}{}; not {}{}", key, impossible.why, is_write ? "written" : "read",
+                               needs_repair ? AdviceToRepair(impossible.key) : ""),
                    {{"field", std::string(impossible.field)}});
 }
 

@@ -14,7 +14,8 @@
 
 namespace kvd::node {
 
-[[nodiscard]] Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition);
+[[nodiscard]] Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition,
+                                bool is_write = true);
 
 // The refusal for a request whose caller's timeout had passed before it was accepted.
 [[nodiscard]] Refusal TooLate(const Context& context);

@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import re
+import shlex
 import signal
 import subprocess
 import tempfile
@@ -337,10 +338,10 @@ class BadInputTest(unittest.TestCase):
 
 
 def repair_named_in(refusal: str) -> list[str]:
-    """Returns the arguments of the command that a refusal recommends, for the key that it names."""
-    found = re.search(r'key "([^"]+)".*kvctl (events repair)', refusal)
+    """Returns the arguments of the command that a refusal recommends."""
+    found = re.search(r"kvctl (events repair '[^']+')", refusal)
     assert found, refusal
-    return [*found[2].split(), found[1]]
+    return shlex.split(found[1])
 
 
 class BackupTest(unittest.TestCase):
