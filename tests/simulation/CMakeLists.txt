@@ -19,10 +19,12 @@ add_library(kvd_simulation STATIC
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   actors/silent_corruption.cc actors/fewer_replicas.cc actors/bankers.cc actors/snapshot_readers.cc
   actors/atomic_page_readers.cc
+  event_logs/log_clients.cc event_logs/log_follower.cc event_logs/log_history.cc event_logs/log_readers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc machine/process_faults.cc
   redis/backend.cc redis/checker.cc redis/clients.cc redis/consumers.cc
   redis/port.cc redis/workload.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc rules/sound_copies.cc
+  rules/append_rules.cc
   rules/catch_up.cc rules/intents.cc rules/moments.cc rules/range_checks.cc rules/truth.cc rules/whole_updates.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
@@ -44,7 +46,7 @@ kvd_build_for_long_tests(kvsim)
 
 kvd_test(simulation_test SEPARATE
   SOURCES rules/append_history_test.cc rules/history_test.cc rules/watch_history_test.cc
-          world/links_test.cc simulation_test.cc
+          event_logs/log_history_test.cc world/links_test.cc simulation_test.cc
   DEPS kvd_simulation
   LONG Further/*)
 kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)

@@ -38,7 +38,7 @@ std::string FindLeftoverIn(const Surroundings& around, Machine& machine, Partiti
           : around.truth.time(partition);
   const storage::Store& store = machine.disk().store();
   const auto generation = machine.process()->MachinesOf(partition).applied(partition).generation;
-  const auto values = store.Scan(partition, generation, "", 1000).value();
+  const auto values = store.Scan(partition, generation, "", 100'000).value();
   StoredParts parts = PartsIn(store, partition, generation);
   KeyStates stored;
   for (const auto& [key, value] : values) {

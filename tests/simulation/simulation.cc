@@ -28,6 +28,7 @@
 #include "tests/simulation/actors/transactors.h"
 #include "tests/simulation/actors/trials.h"
 #include "tests/simulation/actors/watchers.h"
+#include "tests/simulation/event_logs/log_clients.h"
 #include "tests/simulation/leftovers.h"
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/oracle.h"
@@ -90,9 +91,14 @@ bool BreaksRanges(const RunOptions& options) {
          options.sabotage <= Sabotage::kUpdateIgnoresMoment;
 }
 
-// The rules of ranges matter when many requests meet, so no fault may hold them all up for long.
-void FavourBank(Swarm& swarm) {
-  swarm.bank_operations = 600;
+bool BreaksAppends(const RunOptions& options) {
+  return options.sabotage >= Sabotage::kAppliedAtFinish &&
+         options.sabotage <= Sabotage::kReaderSkipsLostEvents;
+}
+
+// The rules of ranges and appends matter when many requests meet, so no fault may hold them all up
+// for long.
+void LetRequestsMeet(Swarm& swarm) {
   swarm.partitions = std::clamp(swarm.partitions, 2U, 4U);
   swarm.cuts = swarm.crashes = swarm.link_breaks = swarm.slowness = swarm.overload = {};
   swarm.full_disks = swarm.stalls = {};
@@ -119,6 +125,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.pauses_heartbeats = draws_all && options.seed % 7 == 0;
   swarm.watches =
       (draws_all && options.seed % 3 != 2) || options.sabotage == Sabotage::kUpdateIgnoresMoment ||
+      options.sabotage == Sabotage::kCatchUpMissesEvents ||
       (options.sabotage >= Sabotage::kLoseChange && options.sabotage <= Sabotage::kCatchUpTooSoon);
   if (swarm.watches && options.seed % 9 < 3) swarm.recent_event_bytes = 2000;
   const bool breaks_transactions = options.sabotage >= Sabotage::kFinishIgnoresVote &&
@@ -131,21 +138,29 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.draft_ms = 100U << (options.seed % 17 % 7);
   const bool breaks_ranges = BreaksRanges(options);
   if (draws_all && options.has_bank) swarm.bank_operations = options.is_long ? 600 : 60;
-  if (breaks_ranges) FavourBank(swarm);
+  if (breaks_ranges) swarm.bank_operations = 600;
+  const bool draws_bank = draws_all && options.has_bank;
+  swarm.renews_leases =
+      (draws_bank && options.seed % 19 < 10) || options.sabotage == Sabotage::kStampWithoutValues;
+  swarm.reserves_ranges = draws_bank && options.seed % 23 < 10;
+  const bool breaks_appends = BreaksAppends(options);
+  if (draws_bank && options.seed % 7 < 5) swarm.log_operations = options.is_long ? 600 : 80;
+  if (breaks_appends) swarm.log_operations = 400;
+  if (breaks_ranges || breaks_appends) LetRequestsMeet(swarm);
   swarm.reads_atomic_pages = draws_all || (options.sabotage >= Sabotage::kBoundIgnoresVersions &&
                                            options.sabotage <= Sabotage::kReaderNotesBounds);
   swarm.reads_named_keys = draws_all || SabotageName(options.sabotage).starts_with("lookup-");
   if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts ||
-      breaks_ranges) {
+      breaks_ranges || breaks_appends) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
     swarm.stalls_transactions = options.seed % 8 < 4;
   }
-  swarm.begins_old = options.seed % 5 == 1;
+  swarm.begins_old = options.seed % 5 == 1 && !breaks_appends;
   swarm.reused_ppm = swarm.is_aged() ? 0 : 100'000;  // A forgotten id may be used again.
   if (HasRedis(options)) {
     // These actors expect only their own keys.
     swarm.watches = swarm.transacts = swarm.has_parts = false;
-    swarm.bank_operations = 0;
+    swarm.bank_operations = swarm.log_operations = 0;
     // A put-back is tried until it succeeds, so its draft must outlast a slow write.
     if (swarm.stages_parts) swarm.draft_ms = std::max<uint64_t>(swarm.draft_ms, 1600);
     // Some outages have to last longer than a round waits for its commit.
@@ -184,10 +199,12 @@ class Simulation {
     ReadEverything();
     if (transactors_.Finish()) Recover();
     if (bankers_.Finish()) Recover();
+    if (logs_.Finish()) Recover();
+    logs_.Judge();
     editors_.Finish();
     scanner_.Mirror();
     watchers_.Finish();
-    if (BreaksRanges(options_)) return Judge();
+    if (BreaksRanges(options_) || BreaksAppends(options_)) return Judge();
     UnderTrial();
     TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
     Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });
@@ -270,6 +287,7 @@ class Simulation {
     watchers_.Start();
     transactors_.Start();
     bankers_.Start();
+    logs_.Start();
     editors_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
@@ -277,6 +295,7 @@ class Simulation {
     scanner_.Stop();
     transactors_.Stop();
     bankers_.Stop();
+    logs_.Stop();
     editors_.Stop();
     oracle_.Stop();
     operator_.Stop();
@@ -314,6 +333,7 @@ class Simulation {
     if (clients_.waiting() > 0) return "a client waits for an answer: " + clients_.last_refusal();
     if (transactors_.is_waiting() || bankers_.is_waiting())
       return "a transaction waits for an answer";
+    if (logs_.is_waiting()) return "a client of an event log waits for an answer";
     if (editors_.is_waiting()) return "an editor of parts waits for an answer";
     std::string missing = wholeness_.WhatIsMissing();
     for (const auto& machine : machines_) {
@@ -392,6 +412,7 @@ class Simulation {
     report.states = watchers_.states();
     report.parts = editors_.parts_read();
     report.events = watchers_.events();
+    report.log_events = logs_.events();
     report.jobs = redis_.popped();
     report.steps = oracle_.steps();
     report.replication_changes = ledger_.replication_changes();
@@ -447,6 +468,7 @@ class Simulation {
   Watchers watchers_{around_, machines_, options_.seed};
   Transactors transactors_{around_, machines_, options_.seed};
   Bankers bankers_{around_, machines_, options_.seed};
+  LogClients logs_{around_, machines_, options_.seed};
   Preferences preferences_{around_, machines_, options_.seed};
   Editors editors_{around_, machines_, options_.seed};
   RedisClients redis_{around_, machines_, options_.seed};

@@ -39,6 +39,7 @@ TEST_P(SeedsTest, AreClean) {
   const SweepReport report = SweepCleanly({.from = GetParam().from, .to = GetParam().to});
   EXPECT_EQ(report.too_hard, 0U);
   EXPECT_GT(report.states, report.runs * 2);
+  EXPECT_GT(report.log_events, report.runs * 10);
   EXPECT_GT(report.parts, report.runs * 3);
 }
 

@@ -30,6 +30,7 @@ struct SeedMessage {
   uint32_t states = 0;
   uint32_t parts = 0;
   uint32_t events = 0;
+  uint32_t log_events = 0;
   uint32_t jobs = 0;
   uint32_t processes = 0;
   uint32_t too_hard = 0;
@@ -83,6 +84,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .states = report.states,
                       .parts = report.parts,
                       .events = report.events,
+                      .log_events = report.log_events,
                       .jobs = report.jobs,
                       .processes = report.processes,
                       .too_hard = report.too_hard};
@@ -117,6 +119,7 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.states += message.states;
   report.parts += message.parts;
   report.events += message.events;
+  report.log_events += message.log_events;
   report.jobs += message.jobs;
   report.processes += message.processes;
   report.too_hard += message.too_hard;

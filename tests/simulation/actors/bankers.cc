@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/features.h"
 #include "common/hash.h"
 
 namespace kvd::simulation {
@@ -43,6 +44,8 @@ Bankers::Bankers(const Surroundings& around, TransactionCalls::Machines& machine
   }
   habits_.insert(habits_.end(), 4, &Bankers::WritePass);
   habits_.insert(habits_.end(), 4, &Bankers::Browse);
+  if (around.swarm.renews_leases) habits_.insert(habits_.end(), 8, &Bankers::WriteLease);
+  if (around.swarm.reserves_ranges) habits_.insert(habits_.end(), 6, &Bankers::RebookInTurn);
   if (!around.swarm.reads_atomic_pages && !around.swarm.reads_named_keys) return;
   if (around.swarm.reads_atomic_pages) habits_.insert(habits_.end(), 8, &Bankers::ReadAtomicPage);
   habits_.insert(habits_.end(), size_t{2} << (2 * random_.Below(3)), &Bankers::ReadBesideWriters);
@@ -97,19 +100,71 @@ std::string Bankers::DrawAccount(const std::string& prefix) {
   return branch + std::to_string(random_.Below(2));
 }
 
-// Either account may be opened by this, and the first may be closed.
 void Bankers::Rebook(const Then& then) {
   const std::string prefix = DrawPrefix();
-  Scan(prefix, then, [this, prefix, then](const Books& books) {
-    const std::string from = DrawAccount(prefix);
-    std::string to = from;
-    while (to == from) to = DrawAccount(prefix);
-    std::map<std::string, int64_t> balances = books.balances;
-    const bool closes = random_.Below(2) == 0;
-    const int64_t amount = closes ? balances[from] : static_cast<int64_t>(random_.Between(1, 99));
-    Items items = {Booking(from, balances[from] - amount), Booking(to, balances[to] + amount)};
-    if (closes) items.front() = {.key = from, .action = Action::kDelete};
-    Commit(books, std::move(items), then);
+  Scan(prefix, then, [this, prefix, then](const Books& books) { RebookWith(prefix, books, then); });
+}
+
+// Either account may be opened by this, and the first may be closed.
+void Bankers::RebookWith(const std::string& prefix, const Books& books, const Then& then) {
+  const std::string from = DrawAccount(prefix);
+  std::string to = from;
+  while (to == from) to = DrawAccount(prefix);
+  std::map<std::string, int64_t> balances = books.balances;
+  const bool closes = random_.Below(2) == 0;
+  const int64_t amount = closes ? balances[from] : static_cast<int64_t>(random_.Between(1, 99));
+  Items items = {Booking(from, balances[from] - amount), Booking(to, balances[to] + amount)};
+  if (closes) items.front() = {.key = from, .action = Action::kDelete};
+  Commit(books, std::move(items), then);
+}
+
+void Bankers::RebookInTurn(const Then& then) {
+  const std::string prefix = DrawPrefix();
+  node::AtomicRead turn{.keys = {},
+                        .reserves = true,
+                        .ranges = {{KeyRange::OfPrefix(prefix)}},
+                        .excludes_writers = random_.Below(2) == 0};
+  if (random_.Below(3) == 0) turn.keys.push_back(DrawAccount(prefix));
+  if (random_.Below(8) != 0) return TakeTurn(prefix, turn, then);
+  // This client dies in its turn, and leaves its reservation to lapse.
+  calls_.Call(turn, [then](const node::Result& /*result*/) { then(true); });
+}
+
+// After a failure it either tries again in its place and keeps writers out, or releases the range.
+void Bankers::TakeTurn(const std::string& prefix, const node::AtomicRead& turn, const Then& then) {
+  // This ends a starving run long before its deadline, which would take many minutes to reach.
+  if (awaited_turns_ > 0 && ++turns_among_writers_ > 200) {
+    around_.world.Fail(FailureKind::kNoProgress, "after healing, writers starve a reserved range");
+  }
+  calls_.Call(turn, [this, prefix, turn, then](const node::Result& result) {
+    const auto* read = std::get_if<node::Values>(&result);
+    if (read == nullptr) return then(false);
+    node::AtomicRead next = turn;
+    next.reservation = read->reservation;
+    const Then on_end = [this, prefix, next, then](bool has_worked) mutable {
+      if (has_worked) return then(true);
+      next.reserves = random_.Below(3) != 0;
+      if (!next.reserves) return calls_.Call(next, [then](const node::Result&) { then(false); });
+      next.excludes_writers = true;
+      TakeTurn(prefix, next, then);
+    };
+    Scan(prefix, on_end, [this, prefix, age = read->reservation, on_end](Books books) {
+      books.reservation = age;
+      RebookWith(prefix, books, on_end);
+    });
+  });
+}
+
+// Most writes renew the lease, by a touch or by a put of its usual value.
+void Bankers::WriteLease(const Then& then) {
+  constexpr uint64_t kThirtyDaysMs = uint64_t{30} * 24 * 3600 * 1000;
+  node::KeyWrite write = Booking(DrawBranch() + "l", 0);
+  const uint64_t dice = random_.Below(8);
+  if (dice < 3) write = {.key = write.key, .action = Action::kTouch};
+  if (dice > 5) write.value += fmt::format(" for {}", random_.Below(1000));
+  write.lifetime = {partition::Lifetime::Kind::kTtl, kThirtyDaysMs};
+  calls_.Call(node::Command{.mutation = write}, [then](const node::Result& result) {
+    then(!std::holds_alternative<Refusal>(result));
   });
 }
 
@@ -230,12 +285,13 @@ void Bankers::ScanOn(const node::ScanRequest& request, const Books& books, const
     const auto* page = std::get_if<node::ScanPage>(&result);
     if (page == nullptr || books.checks.size() == node::kMaxRanges) return failed(false);
     if (request.atomic) pages_.Judge(request, began, *page);
-    const KeyRange rest = std::get<node::Scan>(node::MakeScan(request)).query.range;
     Books more = books;
     more.checks.push_back(node::DecodeStamp(page->stamp).value());
-    more.sights.push_back({rest.Before(node::KeyOfScanToken(page->next), request.direction)});
+    if (!more.checks.back().compares_values && !around_.swarm.begins_old) {
+      Judge("would fail at the renewal of a key, because its stamp does not compare values");
+    }
+    more.sights.push_back(SightOf(request, *page));
     for (const node::ScanEntry& entry : page->entries) {
-      more.sights.back().keys[entry.key] = entry.version;
       more.balances[entry.key] = std::strtoll(entry.value.c_str(), nullptr, 10);
     }
     if (page->next.empty()) return use(more);
@@ -251,6 +307,7 @@ void Bankers::Commit(const Books& books, Items items, const Then& then) {
                         .mutation = partition::Mutation(std::move(items)),
                         .is_transaction = true,
                         .ranges = books.checks};
+  command.reservation = books.reservation;
   RangeTransaction& asked =
       transactions_.emplace_back(RangeTransaction{books.sights, around_.truth.step(), command});
   calls_.Write(std::move(command), [this, &asked, then](TransactionCalls::Outcome outcome) {
@@ -289,6 +346,31 @@ void Bankers::CrowdOneRange() {
   calls_.AwaitAll();
 }
 
+// Without reservations that exclude writers, the others would starve these clients.
+void Bankers::TakeTurnsAmongWriters() {
+  const std::string branch = DrawBranch();
+  const node::AtomicRead turn{
+      .keys = {}, .reserves = true, .ranges = {{KeyRange::OfPrefix(branch)}}};
+  for (awaited_turns_ = 0; awaited_turns_ < 4; ++awaited_turns_) {
+    calls_.Persist([=, this](const Then& then) {
+      TakeTurn(branch, turn, [this, then](bool has_worked) {
+        if (has_worked) --awaited_turns_;
+        then(has_worked);
+      });
+    });
+  }
+  for (int writer = 0; writer < 2; ++writer) KeepBranchBusy(branch);
+  calls_.AwaitAll();
+}
+
+void Bankers::KeepBranchBusy(const std::string& branch) {
+  if (awaited_turns_ == 0) return;
+  calls_.Call(node::Command{.mutation = Booking(branch + "p", 0)},
+              [this, branch](const node::Result& result) {
+                if (!std::holds_alternative<Refusal>(result)) KeepBranchBusy(branch);
+              });
+}
+
 // The next snapshot comes before any sweep, and no other entry moves the partition's time.
 void Bankers::LetAPassExpire() {
   constexpr uint64_t kTtlMs = 20;
@@ -310,6 +392,11 @@ bool Bankers::Finish() {
     // Each of its rounds has one winner, and all others fail in turn. Far apart, that takes
     // minutes.
     if (random_.Below(3) == 0 && swarm.distance == Duration::zero()) CrowdOneRange();
+    // An aged partition forgets so fast beside endless writers that it refuses every request id.
+    if (swarm.reserves_ranges && !swarm.is_aged() &&
+        around_.ledger.Permits(Feature::kReservedRanges)) {
+      TakeTurnsAmongWriters();
+    }
     if (swarm.expiring_ppm != 0) LetAPassExpire();
     for (const bool is_replicated : {false, true}) {
       calls_.Persist([=, this](const Then& then) { snapshots_.ReadAll(is_replicated, then); });

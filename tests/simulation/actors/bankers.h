@@ -1,6 +1,8 @@
 // A bank whose accounts open and close, through all faults. The balances sum to 0. No write names
 // a version, so only range checks protect them. Beside the accounts are *passes*: keys with the
 // balance 0 that come and go by plain writes, and may expire. Some branches have a {tag}.
+// A branch may also have a *lease*: a key with the balance 0 and a long TTL, which is often renewed
+// and sometimes gets another text. Some clients reserve their ranges, and some of those die.
 //
 // Threading: one world, one thread.
 #pragma once
@@ -31,8 +33,9 @@ class Bankers {
   void Stop();
 
   // Makes up for the operations that faults have prevented. In some seeds sixteen clients then each
-  // add a key to one range. Reads the bank, and judges all decisions. Returns whether it may have
-  // written. REQUIRES: the cluster is whole.
+  // add a key to one range, and in some a few take turns at a range that others never stop writing.
+  // Reads the bank, and judges all decisions. Returns whether it may have written.
+  // REQUIRES: the cluster is whole.
   [[nodiscard]] bool Finish();
 
   [[nodiscard]] bool is_waiting() const { return calls_.is_waiting(); }
@@ -49,12 +52,17 @@ class Bankers {
     std::vector<node::RangeCheck> checks = {};
     std::vector<Moments::Sight> sights = {};
     std::map<std::string, int64_t> balances = {};
+    node::Age reservation = {};  // Of the ranges, if it has one.
   };
   using Use = std::function<void(const Books&)>;
 
   void ThinkAndAsk();
   void AskSomething(const Then& then);
   void Rebook(const Then& then);
+  void RebookWith(const std::string& prefix, const Books& books, const Then& then);
+  void RebookInTurn(const Then& then);
+  void TakeTurn(const std::string& prefix, const node::AtomicRead& turn, const Then& then);
+  void WriteLease(const Then& then);
   void CloseBranch(const Then& then);
   void Report(const Then& then);
   void Audit(const Then& then);
@@ -68,6 +76,8 @@ class Bankers {
   void Enlist(const std::string& branch, int client, const Then& then);
   void Rush();
   void CrowdOneRange();
+  void TakeTurnsAmongWriters();
+  void KeepBranchBusy(const std::string& branch);
   void LetAPassExpire();
 
   void Scan(const std::string& prefix, const Then& failed, const Use& use);
@@ -91,6 +101,8 @@ class Bankers {
   std::deque<RangeTransaction> transactions_;
   uint32_t answered_ = 0;
   uint32_t checked_ = 0;
+  uint32_t awaited_turns_ = 0;        // The clients of TakeTurnsAmongWriters() that have not won.
+  uint32_t turns_among_writers_ = 0;  // How often they have tried.
   bool stopped_ = false;
 };
 

@@ -25,7 +25,7 @@ class SnapshotReaders {
   // How far a partition's time may be behind the true time in a healed cluster.
   [[nodiscard]] static Duration CalmLag(const Surroundings& around);
 
-  // The values of all keys of `prefix` are numbers that sum to 0.
+  // If one range is the whole `prefix`, its values must be numbers that sum to 0.
   SnapshotReaders(const Surroundings& around, TransactionCalls& calls, Random& random,
                   std::string prefix)
       : around_(around), calls_(calls), random_(random), prefix_(std::move(prefix)) {}

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/features.h"
 #include "server/node/replicas/replicas.h"
 
 namespace kvd::simulation {
@@ -39,8 +40,10 @@ void TransactionCalls::Deliver(node::Operation operation,
   const Truth::Arrival arrival{around_.truth.committed(partition), around_.clocks.TrueTime()};
   const Index owed = around_.truth.intents().OwedTo(partition, key);
   const std::vector<node::Found> named = cache_.NameVersions(operation);
+  const bool permitted_logs = process->Permits(Feature::kEventLogs);
   process->Call(operation, DrawBudget(), [=, this](std::optional<node::Answer> answer) {
     if (!answer) return reply(Refusal{.reason = Reason::kOutcomeUnknown, .message = "reset"});
+    JudgeLevel(operation, permitted_logs, answer->result);
     if (!cache_.Complete(operation, named, answer->result)) {
       around_.world.Fail(FailureKind::kWrong, "a read gets a value that it has cached");
     }
@@ -87,14 +90,28 @@ void TransactionCalls::Judge(const Refusal& refusal) {
   if (field != refusal.metadata.end() && field->second == "draft") return;  // Truth judges that.
   if (why == Reason::kInternal || why == Reason::kBadRequest || why == Reason::kNotOwner ||
       (why == Reason::kDataDamaged && !around_.swarm.damage.strikes()) ||
-      why == Reason::kRequestIdReused || why == Reason::kStaleRequest ||
-      why == Reason::kNodeTooOld) {
+      why == Reason::kRequestIdReused || why == Reason::kStaleRequest) {
     around_.world.Fail(FailureKind::kWrong, "a transaction is refused: " + refusal.message);
   }
   // However patient its client is, a reservation waits only for a few lapses.
   if (is_patient_ && !refusal.metadata.contains(node::kQueue) &&
       around_.swarm.distance == Duration::zero() && refusal.metadata.contains(node::kBusy)) {
     around_.world.Fail(FailureKind::kNoProgress, "after healing: " + refusal.message);
+  }
+}
+
+// Only an append may be refused because of the feature level, and only by a node that did not know
+// of a sufficient one when it was asked. While the cluster is half upgraded, it must be refused.
+void TransactionCalls::JudgeLevel(const node::Operation& operation, bool permitted_logs,
+                                  const node::Result& result) {
+  const bool appends = std::ranges::any_of(WritesOf(operation), &node::KeyWrite::is_append);
+  const auto* refusal = std::get_if<Refusal>(&result);
+  if (refusal != nullptr && refusal->reason == Reason::kNodeTooOld &&
+      (!appends || permitted_logs)) {
+    around_.world.Fail(FailureKind::kWrong, "a transaction is refused: " + refusal->message);
+  }
+  if (appends && refusal == nullptr && !around_.ledger.Permits(Feature::kEventLogs)) {
+    around_.world.Fail(FailureKind::kWrong, "a half-upgraded cluster takes an append");
   }
 }
 
@@ -105,17 +122,21 @@ node::RequestId TransactionCalls::DrawId() {
 }
 
 void TransactionCalls::Write(node::Command command, std::function<void(Outcome)> done) {
+  WriteForResult(std::move(command),
+                 [then = std::move(done)](Outcome outcome, const node::Result&) { then(outcome); });
+}
+
+void TransactionCalls::WriteForResult(node::Command command, OnResult done) {
   if (!command.id && random_.Below(4) != 0) command.id = DrawId();
   cache_.Patch(command.mutation);
   Repeat(command, 1, std::move(done));
 }
 
 // Only a decision settles a write of which one call may have been applied.
-void TransactionCalls::Repeat(const node::Command& command, uint32_t tries,
-                              std::function<void(Outcome)> done) {
+void TransactionCalls::Repeat(const node::Command& command, uint32_t tries, OnResult done) {
   constexpr uint32_t kMostTries = 5;
   Call(command, [this, command, tries, then = std::move(done)](const node::Result& result) {
-    if (std::holds_alternative<node::Written>(result)) return then(Outcome::kCommitted);
+    if (std::holds_alternative<node::Written>(result)) return then(Outcome::kCommitted, result);
     const auto* refusal = std::get_if<Refusal>(&result);
     // Where a wrong clock has moved a partition's time, only a refusal tells a base that it takes.
     if (refusal != nullptr && refusal->reason == Reason::kBaseTooOld && tries == 1 && is_patient_ &&
@@ -125,9 +146,9 @@ void TransactionCalls::Repeat(const node::Command& command, uint32_t tries,
       return Repeat(again, 1, then);
     }
     if (refusal == nullptr || (tries == 1 && refusal->reason != Reason::kOutcomeUnknown)) {
-      return then(Outcome::kRefused);
+      return then(Outcome::kRefused, result);
     }
-    if (!command.id || tries == kMostTries) return then(Outcome::kUnknown);
+    if (!command.id || tries == kMostTries) return then(Outcome::kUnknown, result);
     Repeat(command, tries + 1, then);
   });
 }

@@ -33,6 +33,10 @@ class TransactionCalls {
   // Most writes get a request id, and are repeated a few times while their outcome is unknown.
   void Write(node::Command command, std::function<void(Outcome)> done);
 
+  // Like Write(), but `done` also gets the answer to the last call.
+  using OnResult = std::function<void(Outcome, const node::Result&)>;
+  void WriteForResult(node::Command command, OnResult done);
+
   [[nodiscard]] node::RequestId DrawId();
 
   // Repeats `ask` until it has worked. AwaitAll() runs the world until that, and until all calls
@@ -51,7 +55,9 @@ class TransactionCalls {
   [[nodiscard]] Duration DrawBudget();
   void PerhapsPauseOwnerOf(PartitionId home);
   void Judge(const Refusal& refusal);
-  void Repeat(const node::Command& command, uint32_t tries, std::function<void(Outcome)> done);
+  void JudgeLevel(const node::Operation& operation, bool permitted_logs,
+                  const node::Result& result);
+  void Repeat(const node::Command& command, uint32_t tries, OnResult done);
   [[nodiscard]] Process* AnyProcess() {
     return machines_[random_.Below(machines_.size())]->process();
   }

@@ -9,6 +9,7 @@
 #include "common/bytes.h"
 #include "common/hash.h"
 #include "tests/simulation/actors/bankers.h"
+#include "tests/simulation/event_logs/log_keys.h"
 
 namespace kvd::simulation {
 
@@ -25,6 +26,21 @@ void Watchers::Start() {
           clients_.emplace_back(Client{DrawRequest(), /*is_slow=*/random_.Below(2) == 0});
       if (around_.swarm.bank_operations != 0 && random_.Below(3) == 0) MakeAtomic(client.request);
       Call(client);
+    });
+  }
+  if (around_.swarm.log_operations != 0) WatchEventLogs();
+}
+
+// An append's entry does not name its events, so a watcher that catches up has to search for them.
+void Watchers::WatchEventLogs() {
+  const std::string log = kLogNames.front();
+  for (const std::string& prefix :
+       {std::string(kLogsPrefix), random_.Below(2) == 0 ? log : log + "/"}) {
+    const Duration delay =
+        around_.swarm.safety_phase / 200 * static_cast<int64_t>(random_.Below(50));
+    around_.world.After(delay, [this, prefix] {
+      const node::WatchRequest request{.query = {.key = prefix}, .atomic = random_.Below(2) == 0};
+      Call(clients_.emplace_back(Client{request, /*is_slow=*/random_.Below(3) != 0}));
     });
   }
 }

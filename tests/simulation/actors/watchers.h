@@ -57,6 +57,7 @@ class Watchers {
         {};  // Of an update with `more`.
   };
 
+  void WatchEventLogs();
   [[nodiscard]] node::WatchRequest DrawRequest();
   void MakeAtomic(node::WatchRequest& request);
   [[nodiscard]] Duration DrawPause(const Client& client);

@@ -344,6 +344,12 @@ bool Process::AllOf(const std::function<bool(const node::Node&)>& holds) const {
   return std::ranges::all_of(shards_, [&](const Shard& shard) { return holds(*shard.node); });
 }
 
+bool Process::Permits(Feature feature) const {
+  return AllOf([feature](const node::Node& node) {
+    return node.topology() != nullptr && node.topology()->Permits(feature);
+  });
+}
+
 node::ClusterView Process::View() const {
   node::ClusterView view = node().ViewCluster(Now());
   for (size_t i = 1; i < shards_.size(); ++i) {

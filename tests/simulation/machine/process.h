@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "common/features.h"
 #include "server/driver/host.h"
 #include "server/node/node.h"
 #include "server/node/replicas/recovery.h"
@@ -113,6 +114,9 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   [[nodiscard]] uint64_t HeardLogOf(const Uuid& node) const;
 
   [[nodiscard]] bool AllOf(const std::function<bool(const node::Node&)>& holds) const;
+
+  // Whether all shards know that the cluster permits `feature`.
+  [[nodiscard]] bool Permits(Feature feature) const;
 
   // What the node shows: of all its shards together.
   [[nodiscard]] node::ClusterView View() const;

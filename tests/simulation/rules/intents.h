@@ -27,6 +27,9 @@ class Intents {
     Index finished = std::numeric_limits<Index>::max();  // The entry that has removed it.
     bool is_committed = false;                           // A Decide has named its vote.
     UnixMillis committed_at = 0;                         // The true time of that.
+
+    // Appends outside the home, which only Sabotage::kAppliedAtFinish prepares. They lock nothing.
+    partition::Mutation late_appends = {};
   };
 
   void Add(PartitionId partition, Intent intent) { all_[partition].push_back(std::move(intent)); }

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 
+#include "common/features.h"
 #include "common/uuid.h"
 #include "server/node/core/view.h"
 #include "server/partition/command.h"
@@ -46,6 +47,12 @@ class Ledger {
 
   // The newest topology that was decided; nullopt: the one of the founding, or none.
   [[nodiscard]] const std::optional<topology::Topology>& newest() const { return newest_; }
+
+  // Whether the newest topology permits `feature`.
+  [[nodiscard]] bool Permits(Feature feature) const {
+    const std::optional<topology::Topology>& topology = newest_ ? newest_ : founded_;
+    return topology && topology->Permits(feature);
+  }
 
   // How often the desired number of replicas has changed.
   [[nodiscard]] uint32_t replication_changes() const { return replication_changes_; }

@@ -25,6 +25,10 @@ void Moments::AddKey(const Truth& truth, const std::string& key, const testing::
   for (const testing::TrueChange& change : history.changes) {
     last.step = truth.StepOf(history.partition, change.index);
     if (!change.by_time) last = {last.step, change.value ? change.index : 0};
+    const auto expires = [](const KeyState& state) { return state.end != 0; };
+    if (change.value && truth.Was(history.partition, key, change.index, change.index, expires)) {
+      last.expiring = change.value;
+    }
     if (change.by_time && last.expired == 0) last.expired = last.step;
     keys_[key].push_back(last);
     steps_.insert(last.step);
@@ -70,7 +74,11 @@ bool Moments::Fits(Step step, const Sight& sight, const Excuse& excuse) const {
       if (state.version != 0 && state.expired == 0) return false;
       continue;
     }
-    if (state.version == 0 || (shown->second != 0 && shown->second != state.version)) return false;
+    const auto value = sight.expiring.find(key);
+    const bool is_same = value != sight.expiring.end()
+                             ? state.expiring == value->second
+                             : shown->second == 0 || shown->second == state.version;
+    if (state.version == 0 || !is_same) return false;
     if (state.expired != 0 && !excuse(key, state.expired)) return false;
     ++known;
   }

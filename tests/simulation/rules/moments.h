@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ class Moments {
   struct Sight {
     KeyRange range;
     std::map<std::string, Version> keys = {};
+
+    // These keys may have any version, if they still expire and have these values.
+    std::map<std::string, std::string> expiring = {};
   };
 
   // Whether a key may still be shown that has expired at a step.
@@ -54,8 +58,9 @@ class Moments {
  private:
   struct Change {
     Step step = 0;
-    Version version = 0;  // Of the last put; 0 if the key is deleted.
-    Step expired = 0;     // 0: it has not.
+    Version version = 0;                       // Of the last put; 0 if the key is deleted.
+    Step expired = 0;                          // 0: it has not.
+    std::optional<std::string> expiring = {};  // The value of that put, if it has an expiry time.
   };
   struct Lock {
     std::string key;

@@ -62,6 +62,17 @@ std::string JudgeCommit(const Truth& truth, const Moments& moments, PartitionId 
 
 }  // namespace
 
+Moments::Sight SightOf(const node::ScanRequest& request, const node::ScanPage& page) {
+  const KeyRange rest = std::get<node::Scan>(node::MakeScan(request)).query.range;
+  Moments::Sight sight{rest.Before(node::KeyOfScanToken(page.next), request.direction)};
+  const bool compares_values = node::DecodeStamp(page.stamp).value().compares_values;
+  for (const node::ScanEntry& entry : page.entries) {
+    sight.keys[entry.key] = entry.version;
+    if (compares_values && entry.expires_at != 0) sight.expiring[entry.key] = entry.value;
+  }
+  return sight;
+}
+
 std::string JudgeChecks(const Moments& moments, const RangeTransaction& asked, Truth::Step ended,
                         const std::optional<std::string>& failed_start) {
   if (!failed_start) return JudgeMoment(moments, asked, asked.began, ended, {});

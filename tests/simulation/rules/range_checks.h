@@ -4,6 +4,8 @@
 //             between that and its Decide
 //   mismatch  the range that it names was otherwise at some step of the call
 //
+// If a stamp compares values, the renewal of a key that expires leaves its range as it was.
+//
 // Pure. Threading: values.
 #pragma once
 
@@ -25,6 +27,9 @@ struct RangeTransaction {
   node::Command command = {};           // With a request id.
   Outcome outcome = Outcome::kUnknown;  // As its client was told.
 };
+
+// What the stamp of `page` expects. REQUIRES: the values of keys that expire have at most 4 KiB.
+[[nodiscard]] Moments::Sight SightOf(const node::ScanRequest& request, const node::ScanPage& page);
 
 // Both return what is wrong; empty if nothing is.
 [[nodiscard]] std::string JudgeDecision(const Truth& truth, const Moments& moments,

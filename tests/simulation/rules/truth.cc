@@ -7,6 +7,7 @@
 
 #include "common/bytes.h"
 #include "server/partition/sessions.h"
+#include "tests/simulation/rules/append_rules.h"
 
 namespace kvd::simulation {
 namespace {
@@ -115,7 +116,8 @@ void Truth::Execute(PartitionId id, Partition& partition, const Entry& entry) {
   if (stale) return;
   if (std::holds_alternative<partition::Blocked>(entry.outcome.what)) {
     const auto is_locked = [&](const auto& write) { return intents_.Locks(id, write.key); };
-    if (std::ranges::any_of(entry.command->mutation.writes, is_locked)) return;
+    const PlacedAppends placed = PlaceAppends(entry.command->mutation, partition.present);
+    if (std::ranges::any_of(placed.puts.writes, is_locked)) return;
     return Fail(id, fmt::format("entry {} is blocked by nothing", entry.entry.index));
   }
   if (!request) return Judge(id, partition, entry);
@@ -150,17 +152,19 @@ void Truth::Judge(PartitionId id, Partition& partition, const Entry& entry) {
   if (command.phase_as<partition::Decide>() != nullptr) return JudgeDecide(id, partition, entry);
   if (const auto* finish = command.phase_as<partition::Finish>())
     return Finish(id, partition, entry, *finish);
-  if (!command.phase) JudgeWrite(id, partition, entry);
+  if (!command.phase) JudgeWrite(id, partition, entry, command.mutation);
 }
 
-void Truth::JudgeWrite(PartitionId id, Partition& partition, const Entry& entry) {
-  const partition::Command& command = *entry.command;
+void Truth::JudgeWrite(PartitionId id, Partition& partition, const Entry& entry,
+                       const partition::Mutation& items) {
+  const PlacedAppends placed = PlaceAppends(items, partition.present);
   const Version version = entry.entry.index;
-  if (intents_.Conflicts(id, command.mutation)) {
+  if (intents_.Conflicts(id, placed.puts)) {
     return Fail(id, fmt::format("entry {} uses a locked key", version));
   }
-  const Expected expected =
-      Expect(entry.command->mutation, partition.present, partition.drafts, version, entry.time);
+  Expected expected = Expect(placed.puts, partition.present, partition.drafts, version, entry.time);
+  auto* written = std::get_if<partition::Written>(&expected.what);
+  if (written != nullptr) written->bytes = placed.positions;
   if (entry.outcome.what != expected.what) {
     return Fail(id, fmt::format("entry {} does what it should not", version));
   }
@@ -169,8 +173,11 @@ void Truth::JudgeWrite(PartitionId id, Partition& partition, const Entry& entry)
 
 void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entry) {
   const Index index = entry.entry.index;
-  const partition::Mutation& items = entry.command->mutation;
+  const partition::Mutation& asked = entry.command->mutation;
   const partition::Attempt& attempt = entry.command->phase_as<partition::Prepare>()->attempt;
+  const bool is_home = attempt.home == id;
+  const partition::Mutation items =
+      is_home ? PlaceAppends(asked, partition.present).puts : SelectItems(asked, /*appends=*/false);
   What expected = Expect(items, partition.present, partition.drafts, index, entry.time).what;
   if (const Intents::Intent* known = intents_.Find(id, attempt)) {
     expected = partition::Prepared{known->vote};
@@ -178,7 +185,9 @@ void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entr
     expected = partition::Blocked{};
   } else if (std::holds_alternative<partition::Written>(expected)) {
     expected = partition::Prepared{index};
-    intents_.Add(id, {attempt, items, index});
+    Intents::Intent intent{attempt, items, index};
+    if (!is_home) intent.late_appends = SelectItems(asked, /*appends=*/true);
+    intents_.Add(id, std::move(intent));
   }
   if (entry.outcome.what != expected)
     Fail(id, fmt::format("entry {} votes as it should not", index));
@@ -186,7 +195,13 @@ void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entr
 
 void Truth::JudgeDecide(PartitionId id, Partition& partition, const Entry& entry) {
   const auto& decide = *entry.command->phase_as<partition::Decide>();
-  if (decide.has_items()) JudgeWrite(id, partition, entry);
+  const partition::Mutation& items = entry.command->mutation;
+  if (decide.has_items()) {
+    JudgeWrite(id, partition, entry, items);
+  } else if (items.has_appends()) {
+    // The other items only name the keys of the home's intent.
+    JudgeWrite(id, partition, entry, SelectItems(items, /*appends=*/true));
+  }
   if (!std::holds_alternative<partition::Written>(entry.outcome.what)) return;
   for (const auto& [of, vote] : decide.votes) {
     Intents::Intent* intent = intents_.Find(of, decide.attempt);
@@ -209,9 +224,11 @@ void Truth::Finish(PartitionId id, Partition& partition, const Entry& entry,
     return Fail(id, fmt::format("entry {} ends a transaction otherwise than its home", index));
   }
   if (!intent->is_committed) return;
-  const Expected expected =
-      Expect(intent->items, partition.present, partition.drafts, index, entry.time);
-  Take(partition, expected, index, intent->committed_at);
+  for (const partition::Mutation* items : {&intent->items, &intent->late_appends}) {
+    const Expected expected = Expect(PlaceAppends(*items, partition.present).puts,
+                                     partition.present, partition.drafts, index, entry.time);
+    Take(partition, expected, index, intent->committed_at);
+  }
 }
 
 void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index) {

@@ -124,7 +124,8 @@ class Truth {
               const partition::Outcome& outcome);
   void Execute(PartitionId id, Partition& partition, const Entry& entry);
   void Judge(PartitionId id, Partition& partition, const Entry& entry);
-  void JudgeWrite(PartitionId id, Partition& partition, const Entry& entry);
+  void JudgeWrite(PartitionId id, Partition& partition, const Entry& entry,
+                  const partition::Mutation& items);
   void JudgePrepare(PartitionId id, Partition& partition, const Entry& entry);
   void JudgeDecide(PartitionId id, Partition& partition, const Entry& entry);
   void Finish(PartitionId id, Partition& partition, const Entry& entry,

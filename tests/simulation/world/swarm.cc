@@ -301,7 +301,7 @@ struct Named {
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
                partition::ReadRule, partition::DamageRule, partition::PartsRule,
-               partition::LookupRule, partition::RangeRule, resp::PortRule>
+               partition::LookupRule, partition::RangeRule, partition::AppendRule, resp::PortRule>
       rule = {};
 };
 
@@ -476,6 +476,8 @@ constexpr std::array kNames = {
           partition::RangeRule::kStampWithoutCount},
     Named{Sabotage::kStampWithoutVersion, "stamp-without-version", kFaultsAlone,
           partition::RangeRule::kStampWithoutVersion},
+    Named{Sabotage::kStampWithoutValues, "stamp-without-values", kFaultsAlone,
+          partition::RangeRule::kStampWithoutValues},
     Named{Sabotage::kHoldSkipsCatchUp, "hold-skips-catch-up", kFaultsAlone,
           partition::RangeRule::kHoldSkipsCatchUp},
     Named{Sabotage::kDecideIgnoresMark, "decide-ignores-mark", kFaultsAlone,
@@ -492,6 +494,18 @@ constexpr std::array kNames = {
           partition::ReadRule::kReaderNotesBounds},
     Named{Sabotage::kUpdateIgnoresMoment, "update-ignores-moment", kFaultsAlone,
           partition::RangeRule::kUpdateIgnoresMoment},
+    Named{Sabotage::kAppliedAtFinish, "applied-at-finish", kFaultsAlone,
+          partition::AppendRule::kAppliedAtFinish},
+    Named{Sabotage::kCheckLeavesCounter, "check-leaves-counter", kFaultsAlone,
+          partition::AppendRule::kCheckLeavesCounter},
+    Named{Sabotage::kDecideSkipsQueue, "decide-skips-queue", kFaultsAlone,
+          partition::AppendRule::kDecideSkipsQueue},
+    Named{Sabotage::kEventsAreNotClaimed, "events-are-not-claimed", kFaultsAlone,
+          partition::AppendRule::kEventsAreNotClaimed},
+    Named{Sabotage::kCatchUpMissesEvents, "catch-up-misses-events", kFaultsAlone,
+          partition::AppendRule::kCatchUpMissesEvents},
+    Named{Sabotage::kReaderSkipsLostEvents, "reader-skips-lost-events", kFaultsAlone,
+          partition::AppendRule::kReaderSkipsLostEvents},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
     Named{Sabotage::kTopologyTrustWhoLives, "topology-trust-who-lives", kFaultsAlone,
@@ -584,6 +598,10 @@ bool kvd::partition::IsBroken(LookupRule rule) {
 }
 
 bool kvd::partition::IsBroken(RangeRule rule) {
+  return simulation::broken_rule == simulation::Rule(rule);
+}
+
+bool kvd::partition::IsBroken(AppendRule rule) {
   return simulation::broken_rule == simulation::Rule(rule);
 }
 

@@ -84,6 +84,9 @@ struct Swarm {
   uint32_t bank_operations = 0;     // See Bankers. With any, some watches are atomic.
   bool reads_atomic_pages = false;  // The Bankers do that too. See AtomicPageReaders.
   bool reads_named_keys = false;    // They also do that, and nodes try it without locks.
+  bool renews_leases = false;       // The Bankers have keys whose renewal fails no range check.
+  bool reserves_ranges = false;     // Some of them take turns at their ranges.
+  uint32_t log_operations = 0;      // See LogClients. With any, some watches are of event logs.
   bool has_parts = false;
   bool stages_parts = false;     // Editors stage changes, and the Redis port also small commits.
   uint64_t draft_ms = 0;         // How long a draft lasts.
@@ -282,6 +285,7 @@ enum class Sabotage : uint8_t {
   kCheckWithoutMoment,
   kStampWithoutCount,
   kStampWithoutVersion,
+  kStampWithoutValues,
   kHoldSkipsCatchUp,
   kDecideIgnoresMark,
   kBoundIgnoresVersions,
@@ -295,6 +299,12 @@ enum class Sabotage : uint8_t {
   kLookupIgnoresIntents,
   kLookupNotesOwnBounds,
   kUpdateIgnoresMoment,
+  kAppliedAtFinish,
+  kCheckLeavesCounter,
+  kDecideSkipsQueue,
+  kEventsAreNotClaimed,
+  kCatchUpMissesEvents,
+  kReaderSkipsLostEvents,
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,
