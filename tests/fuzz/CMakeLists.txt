@@ -41,7 +41,8 @@ function(kvd_fuzz_part name)
 endfunction()
 
 kvd_fuzz_part(fuzz_convert OF server/rpc
-  SOURCES codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
+  SOURCES codec/convert_admin.cc codec/convert_client.cc codec/convert_event_log.cc
+          codec/convert_forward.cc
           codec/convert_membership.cc codec/convert_peer.cc codec/convert_raft.cc
           codec/convert_scan.cc codec/convert_transaction.cc
           codec/convert_watch.cc codec/convert_write.cc codec/errors.cc

@@ -209,8 +209,24 @@ void TryWrite(std::string_view bytes) {
   KVD_CHECK(answer->version.has_value() == message.write().written(), Quoted(bytes));
 }
 
+// A page that the library accepts continues the reader's position without a gap.
+void TryEvents(std::string_view bytes) {
+  constexpr uint64_t kAfter = 6;
+  v1::PipelineResponse::Answer message;
+  if (!Parse(bytes, *message.mutable_read_events())) return;
+  const auto page = client::Decode<client::EventPage>(
+      *client::Op::ReadEvents("{log}", kAfter, /*limit=*/10, /*max_bytes=*/1000, {}),
+      client::Response{message, "n:1"}, /*accepts_parts=*/true);
+  if (!page.ok()) return TryError(page.error());
+  uint64_t position = kAfter;
+  for (const client::Event& event : page->events) {
+    KVD_CHECK(event.position == ++position, Quoted(bytes));
+  }
+  KVD_CHECK(position <= page->last, Quoted(bytes));
+}
+
 void Try(uint8_t choice, std::string_view bytes) {
-  switch (choice % 10) {
+  switch (choice % 11) {
     case 0:
       return TryRefusal(bytes);
     case 1:
@@ -229,6 +245,8 @@ void Try(uint8_t choice, std::string_view bytes) {
       return TryEntry(bytes);
     case 8:
       return TryPage(bytes);
+    case 10:
+      return TryEvents(bytes);
     default:
       return TryWrite(bytes);
   }

@@ -14,6 +14,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "server/partition/append.h"
 #include "server/partition/command.h"
 #include "server/partition/history.h"
 #include "server/partition/sessions.h"
@@ -67,6 +68,22 @@ void TrySession(std::string_view bytes) {
   const uint64_t client = reader.U64().value_or(0);
   const auto session = DecodeSession(PartitionId{1}, client, bytes);
   if (session.ok()) RequireSame(bytes, EncodeSession(*session));
+}
+
+// The events of an append have an encoding of their own, within its value.
+void TryCommand(std::string_view bytes) {
+  const auto command = partition::DecodeCommand(bytes);
+  if (!command.ok()) return;
+  RequireSame(bytes, partition::EncodeCommand(*command));
+  for (const partition::KeyWrite& write : command->mutation.writes) {
+    if (!write.is_append()) continue;
+    partition::KeyWrite again;
+    for (const std::string_view event : partition::EventsOf(write)) {
+      partition::AddEvent(event, again);
+    }
+    Require(!again.value.empty());
+    RequireSame(write.value, again.value);
+  }
 }
 
 // What is restored takes part in a decision without harm.
@@ -192,7 +209,7 @@ void Decode(uint8_t choice, std::string_view bytes) {
     case 9:
       return TrySession(bytes);
     case 10:
-      return Try(bytes, partition::DecodeCommand(bytes), partition::EncodeCommand);
+      return TryCommand(bytes);
     case 11:
       return TryChunk(bytes);
     case 12:
