@@ -73,6 +73,13 @@ def test_a_follower_reads_a_page_unless_the_update_continues_its_position(
     assert take(waiting_at(5), *events) == expected
 
 
+def test_a_follower_reads_a_page_if_a_merged_counter_is_below_its_position() -> None:
+    cursor = waiting_at(5)
+    assert take(cursor, counter(5)) == ([], False)
+    cursor.take_page(pb.ReadEventsResponse(first=6, values=[b""] * 3, last=8))
+    assert take(cursor, kvd.Event("put", LOG, b"7", 1, None, 0, True, b"")) == ([], True)
+
+
 def test_a_follower_compares_a_counter_with_that_of_the_previous_update() -> None:
     cursor = waiting_at(5)
     assert take(cursor, caught_up=False) == ([], False)

@@ -72,6 +72,19 @@ def test_a_key_that_expires_just_after_the_outage_is_held_too(held: Held) -> Non
     assert held.shown() == b"abc"
 
 
+def test_a_watch_whose_time_stands_still_has_an_outage(held: Held) -> None:
+    for at in (101, 102):
+        held.hold.apply(kvd.Update([], b"token", True, 100, {}), 0, at)
+    held.apply(110, event("expired", b"a"))
+    assert held.shown() == b"ab"
+
+
+def test_the_old_time_of_a_frozen_node_is_not_the_end_of_the_outage(held: Held) -> None:
+    held.hold.apply(kvd.Update([], b"token", True, 100.1, {}), 20, 120)
+    held.apply(120.1, event("expired", b"a"))
+    assert held.shown() == b"ab"
+
+
 def test_an_expiry_before_caught_up_is_held(held: Held) -> None:
     held.apply(120, event("deleted", b"a"), downtime=20, caught_up=False)
     assert held.shown() == b"ab"

@@ -130,3 +130,13 @@ def test_a_session_takes_over_the_key_of_a_cancelled_put_unless_it_is_a_claim_in
 
     monkeypatch.setattr(Caller, "_run", lose_the_answer)
     asyncio.run(main())
+
+
+def test_a_claimed_key_is_not_adopted_after_a_renewal_that_is_forgotten() -> None:
+    keys = SessionKeys(ttl=10)
+    keys.on_written({b"claimed": b"v"}, 1, sent_at=0, is_claim=True)
+    keys.on_written({b"plain": b"v"}, 2, sent_at=0)
+    renewal = keys.changes_of(keys.renewals())
+    keys.on_written(renewal, 3, sent_at=3)
+    keys.adopt(renewal, [kvd.Entry(key, b"v", 7, 10) for key in renewal], sent_at=6)
+    assert {key: own.version for key, own in keys.own.items()} == {b"claimed": 3, b"plain": 7}

@@ -11,6 +11,9 @@ from .caller import Caller
 from .runtime import now
 from .scan import MAX_PAGE_BYTES, MAX_PAGE_KEYS, SLOW_PAGE
 
+_FIRST_PAGE_BYTES = 1 << 20
+_LEAST_PAGE_BYTES = 64 << 10
+
 
 def events_of(page: pb.ReadEventsResponse) -> Iterator[LogEvent]:
     return map(LogEvent, itertools.count(page.first), page.values[:])
@@ -27,17 +30,18 @@ class EventPages:
     def __init__(self, caller: Caller, log: bytes) -> None:
         self._caller = caller
         self._log = log
-        self._was_page_quick = False
+        self._max_bytes = _FIRST_PAGE_BYTES
 
     async def read(
         self, after: int | None, timeout: float, limit: int = MAX_PAGE_KEYS
     ) -> pb.ReadEventsResponse:
         request = pb.ReadEventsRequest(log=self._log, after=after, limit=min(limit, MAX_PAGE_KEYS))
-        if self._was_page_quick:
-            request.max_bytes = MAX_PAGE_BYTES
-        began, self._was_page_quick = now(), False
+        began, size = now(), self._max_bytes
+        request.max_bytes = size
+        self._max_bytes = max(size // 4, _LEAST_PAGE_BYTES)  # This stays if the read fails.
         page: pb.ReadEventsResponse = await self._caller.read("read_events", request, timeout)
-        self._was_page_quick = now() - began <= SLOW_PAGE
+        is_slow = now() - began > SLOW_PAGE
+        self._max_bytes = min(size, _FIRST_PAGE_BYTES) if is_slow else min(2 * size, MAX_PAGE_BYTES)
         return page
 
 

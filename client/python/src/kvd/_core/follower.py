@@ -14,6 +14,7 @@ from .retry import jitter
 from .runtime import Runtime, now
 from .watch import Session, report_interval, watch_request
 
+_SLOW_READ = 5.0  # A read gets up to so long, even if the client's timeout is shorter.
 _LONGEST_READ = 60.0
 
 
@@ -123,7 +124,7 @@ class BaseFollower:
         if not isinstance(error, Error) or not self._session.may_pass(error):
             raise error
         if isinstance(error, TimedOutError):  # A page may need more time on a slow link.
-            longest = min(self._caller.settings.timeout, _LONGEST_READ)
+            longest = min(max(self._caller.settings.timeout, _SLOW_READ), _LONGEST_READ)
             self._read_timeout = min(2 * self._read_timeout, longest)
         self._pause = min(max(2 * self._pause, 0.05), 1)
         pause = self._pause * jitter(0.5, 1)

@@ -38,14 +38,17 @@ class LogCursor:
         is_first_state = self._watched_counter is None and update.caught_up
         if self._log not in latest and not is_first_state:
             return []
-        counter = _counter_of(latest.get(self._log))
+        change = latest.get(self._log)
+        counter = _counter_of(change)
         if counter is None:
             self.must_read = True
             return []
         # The watch may be behind the pages, so a counter below the position proves nothing.
         previous = position if self._watched_counter is None else self._watched_counter
         self._watched_counter = counter
-        self.must_read |= counter < previous
+        # A merged event, however, may hide that the counter had reached the position and fell.
+        is_merged = change is not None and change.catching_up
+        self.must_read |= counter < previous or (is_merged and counter < position)
         events: list[LogEvent] = []
         while position < counter and not self.must_read:
             put = latest.get(b"%s/%020d" % (self._log, position + 1))

@@ -9,6 +9,7 @@ from ..results import Event, Update
 from .table import Changes, Table
 
 _SHORTEST_OUTAGE = 1.0
+_SHORTEST_STALL = 3.0  # Two seconds more than the `progress_ms` of a watch.
 _LONGEST_HOLD = 5.0
 _EXPIRY_MARGIN = 1.0  # A key that expires so soon after an outage could not be renewed either.
 
@@ -19,7 +20,8 @@ class OutageHold:
         """When the held updates must be shown. It is infinite while none is held."""
         self._table = table
         self._may_hold_until = -math.inf
-        self._is_catching_up = False
+        self._last_update_at = self._stalled_since = math.inf
+        self._known_time = self._known_at = 0.0  # The cluster's latest time, and when it came.
         self._end_time = math.inf  # The cluster's time at the end of the outage, once it is known.
         self._deleted: set[bytes] = set()  # The keys that the held updates delete on purpose.
 
@@ -55,12 +57,22 @@ class OutageHold:
 
     def _note_outage(self, update: Update, downtime: float, at: float) -> None:
         """The updates before `caught_up` may report the expiry already, so they can be held too."""
-        if downtime >= _SHORTEST_OUTAGE:
-            if update.caught_up or not self._is_catching_up:
-                self._may_hold_until = at + _LONGEST_HOLD
-            self._is_catching_up, self._end_time = not update.caught_up, math.inf
-        if self._end_time == math.inf and not self._is_catching_up:
-            self._end_time = max([update.as_of, *update.times.values()]) or math.inf
+        is_outage = downtime >= _SHORTEST_OUTAGE or at - self._stalled_since >= _SHORTEST_STALL
+        if is_outage:
+            self._may_hold_until, self._end_time = at + _LONGEST_HOLD, math.inf
+        # A node without a majority goes on reporting progress, but its time stands still.
+        if update.as_of and update.as_of == self._table.as_of:
+            self._stalled_since = min(self._stalled_since, self._last_update_at)
+        else:
+            self._stalled_since = math.inf
+        self._last_update_at = at
+        reported = max([update.as_of, *update.times.values()])
+        if reported and self._end_time == math.inf and (update.caught_up or not is_outage):
+            # A node that was frozen may first repeat a time from before the outage.
+            earliest = self._known_time and self._known_time + at - self._known_at
+            self._end_time = max(reported, earliest)
+        if reported > self._known_time:
+            self._known_time, self._known_at = reported, at
 
     def _is_missing(self, shown: Event) -> bool:
         if shown.expires_at is None or shown.key in self._deleted:

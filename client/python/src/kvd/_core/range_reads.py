@@ -43,6 +43,8 @@ async def read_range(
         entries = [Entry(entry.key, b"0", entry.version) for entry in entries]
     if scan.has_more():  # Nothing is known about the keys behind the last one.
         start, end = (entries[-1].key, end) if reverse else (start, entries[-1].key + b"\0")
+    if not (reverse and scan.has_more()):
+        workspace().checked_ranges.add(scanned)
     found = workspace().learn_range(contains, entries, scan.stamps)
     return (found[::-1] if reverse else found)[:limit]
 

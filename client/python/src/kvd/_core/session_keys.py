@@ -21,6 +21,8 @@ class _Own:
     written_at: float
     """When the last batch that put or renewed the key was first sent."""
     has_expired: bool = False
+    is_claim: bool = False
+    """Another client may claim the key with the same value, so a read cannot tell who has it."""
 
 
 class SessionKeys:
@@ -64,12 +66,14 @@ class SessionKeys:
             for item in items
         }
 
-    def on_written(self, changes: Changes, version: int, sent_at: float) -> None:
+    def on_written(
+        self, changes: Changes, version: int, sent_at: float, *, is_claim: bool = False
+    ) -> None:
         for key, value in changes.items():
             if value is None:
                 self.own.pop(key, None)
             else:
-                self._keep(key, value, version, sent_at)
+                self._keep(key, value, version, sent_at, is_claim or self._has_claimed(key, value))
 
     def on_failed(self, key: bytes, actual_version: int, at: float) -> None:
         """If the key has expired, all that are as old count as expired until they are judged."""
@@ -94,8 +98,9 @@ class SessionKeys:
         for entry in entries:
             if entry and entry.expires_in is not None and held_value(entry) == changes[entry.key]:
                 own = self.own.get(entry.key)
-                if own is None or own.version != entry.version:
-                    self._keep(entry.key, entry.value, entry.version, sent_at)
+                is_new = own is None or own.version != entry.version
+                if is_new and not self._has_claimed(entry.key, entry.value):
+                    self._keep(entry.key, entry.value, entry.version, sent_at, is_claim=False)
         for key, value in changes.items():
             if value is None:
                 self.own.pop(key, None)
@@ -103,7 +108,12 @@ class SessionKeys:
     def _may_have_expired(self, own: _Own, at: float) -> bool:
         return at >= own.written_at + VALID_PART * self._ttl
 
-    def _keep(self, key: bytes, value: bytes, version: int, written_at: float) -> None:
+    def _has_claimed(self, key: bytes, value: bytes) -> bool:
+        return key in self.own and self.own[key].is_claim and self.own[key].value == value
+
+    def _keep(
+        self, key: bytes, value: bytes, version: int, written_at: float, is_claim: bool
+    ) -> None:
         if key in self.own and self.own[key].has_expired:
             self.news.append(("restored", key))
-        self.own[key] = _Own(value, version, written_at)
+        self.own[key] = _Own(value, version, written_at, is_claim=is_claim)

@@ -123,7 +123,9 @@ class SessionWriter:
         answer = await self._caller.write("batch", batch.request, left, request_id, alone=True)
         self.unsettled = None
         if answer.written:
-            self.keys.on_written(batch.changes, answer.version, batch.sent_at)
+            self.keys.on_written(
+                batch.changes, answer.version, batch.sent_at, is_claim=batch.is_claim
+            )
         elif not batch.is_claim:
             self.keys.on_failed(answer.failed_key, answer.actual_version, now())
         return bool(answer.written)

@@ -205,7 +205,7 @@ class BaseTransaction:
                 raise
             return await self._fail(error)
         if answer.written:
-            await reader.release_after_commit(self._workspace.ranges)
+            await reader.release_after_commit(self._workspace.checked_ranges)
             return None
         key, guards = answer.failed_key, self._workspace.guards
         try:

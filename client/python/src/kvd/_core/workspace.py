@@ -41,6 +41,8 @@ class Workspace:
         """The value that the key of each required lock must have."""
         self.ranges: dict[ScannedRange, None] = {}
         """The ranges that the function has asked to scan, in that order."""
+        self.checked_ranges: set[ScannedRange] = set()
+        """Those that the commit checks from their start, which ends the turn at them."""
         self.stamps: dict[bytes, None] = {}
         self.stamped_keys = 0
         self._scans: list[tuple[Contains, dict[bytes, bytes]]] = []
