@@ -66,3 +66,43 @@ def test_a_refused_commit_leads_to_passes_unless_they_would_fail_halfway(
         with pytest.raises(kvd.RefusedError):
             client.delete_prefix(key)
     assert (client.delete_prefix(key), reasons) == (1, [])
+
+
+def fill_log(client: kvd.Client, log: str, events: int) -> None:
+    for first in range(0, events, 1000):
+        client.batch([kvd.Append(log, "")] * min(1000, events - first))
+
+
+@pytest.mark.parametrize("events", [3, 2500])
+def test_a_pass_keeps_the_counter_of_a_log_that_grows_meanwhile(
+    client: kvd.Client, key: str, events: int
+) -> None:
+    log = f"{key}/{{log}}"
+    fill_log(client, log, events)
+    positions: list[int] = []
+
+    def append(attempt: kvd.Attempt) -> None:
+        if attempt.operation == "scan" and attempt.error is None:
+            positions.append(client.append(log, ""))
+
+    with kvd.Client(on_attempt=append) as deleter:
+        assert deleter.delete_prefix(key, atomic=False) >= events
+    positions.append(client.append(log, ""))
+    assert positions == list(range(events + 1, events + 1 + len(positions)))
+    assert [event.position for event in client.events(log)] == positions[-2:]
+
+
+def test_a_pass_deletes_a_counter_after_its_events(client: kvd.Client, key: str) -> None:
+    log = f"{key}/{{log}}"
+    fill_log(client, log, 2500)
+    client.put_many({f"{log}-before": "", f"{log}~behind": ""})
+    counters: list[bytes | None] = []
+
+    def look(attempt: kvd.Attempt) -> None:
+        if attempt.operation == "scan" and client.exists(f"{log}/{2500:020}"):
+            counters.append(client.get(log))
+
+    with kvd.Client(on_attempt=look) as deleter:
+        assert deleter.delete_prefix(key, atomic=False) == 2503
+    assert len(counters) > 1
+    assert (set(counters), client.count(key)) == ({b"2500"}, 0)

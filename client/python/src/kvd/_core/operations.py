@@ -262,7 +262,7 @@ class Operations:
     async def delete_many(self, keys: Iterable[Data], *, timeout: Seconds | None = None) -> int:
         """Deletes keys, each by itself, and counts those that existed. See `put_many`."""
         requests = [writes.request("delete", key, {}) for key in to_keys(keys)]
-        return sum(each.written for each in await self._each(self._caller.write, requests, timeout))
+        return await self._count_written(requests, timeout)
 
     async def delete_prefix(
         self, prefix: Data, *, atomic: bool | None = None, timeout: Seconds | None = None
@@ -276,7 +276,7 @@ class Operations:
         seconds = self._caller.timeout(timeout)
         deletion = PrefixDeletion(self._caller, to_deleted_prefix(prefix), seconds)
         return await deletion.run(
-            to_atomic(atomic), lambda keys: self.delete_many(keys, timeout=seconds)
+            to_atomic(atomic), lambda requests: self._count_written(requests, seconds)
         )
 
     async def scan_page(
@@ -343,6 +343,9 @@ class Operations:
                     raise
         requests = [("get", _get(key, stale, accepts_parts)) for key in keys]
         return await self._each(self._caller.read, requests, seconds)
+
+    async def _count_written(self, requests: list[tuple[str, Any]], timeout: Seconds | None) -> int:
+        return sum(each.written for each in await self._each(self._caller.write, requests, timeout))
 
     async def _each(
         self,

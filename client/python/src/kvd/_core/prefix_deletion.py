@@ -1,14 +1,19 @@
 """Deletes the keys of a prefix. proto/README.md has the rules: "Deleting a prefix"."""
 
 import itertools
+import re
 from collections.abc import Awaitable, Callable
+from typing import Any
 
 from ..errors import Error, OutcomeUnknownError, RefusedError, TimedOutError
+from ..results import Entry
 from ..v1 import kv_pb2 as pb
+from . import writes
 from .arguments import quoted
 from .caller import Caller
 from .reader import LEAST_TIME
 from .retry import advice_to_repeat, jitter
+from .routes import tag_of
 from .runtime import now
 from .scan import Scan
 from .status import CANNOT_SERVE
@@ -17,8 +22,44 @@ from .writes import MAX_ITEMS, MAX_RANGES, Delete, Item, RangeCheck, item_messag
 _MOST_CONFLICTS = 3
 _MOST_PASSES = 3
 _ALSO_STOPS_BATCHES = CANNOT_SERVE | {"PERMISSION_DENIED", "UNAUTHENTICATED", "WRONG_CLUSTER"}
+_EVENT_SUFFIX = re.compile(rb"/[0-9]{20}\Z")
 
-DeleteKeys = Callable[[list[bytes]], Awaitable[int]]
+DeleteKeys = Callable[[list[tuple[str, Any]]], Awaitable[int]]
+"""Sends deletions, each by itself, and counts those that were applied."""
+
+
+def _deletion(entry: Entry, **conditions: int) -> tuple[str, Any]:
+    return writes.request("delete", entry.key, conditions)
+
+
+class _Counters:
+    """The keys of a pass that may be counters of event logs: all that have a tag, except events.
+
+    A log that loses its counter but keeps an event begins again at 1, and then refuses appends.
+    So a counter is deleted after its events, and only if no append has changed it since the scan.
+    """
+
+    def __init__(self) -> None:
+        self._held: list[Entry] = []
+        self._last_key = b""
+
+    def hold_back(self, page: list[Entry]) -> list[Entry]:
+        """Returns the entries that can be deleted at once."""
+        others: list[Entry] = []
+        for entry in page:
+            may_be_counter = tag_of(entry.key) and not _EVENT_SUFFIX.search(entry.key)
+            (self._held if may_be_counter else others).append(entry)
+            self._last_key = entry.key
+        return others
+
+    def take_due(self, is_last_page: bool) -> list[Entry]:
+        """Returns the held entries whose events cannot be in a later page."""
+        held, self._held = self._held, []
+        due: list[Entry] = []
+        for entry in held:
+            is_passed = is_last_page or self._last_key >= entry.key + b"/" + b"9" * 20
+            (due if is_passed else self._held).append(entry)
+        return due
 
 
 class PrefixDeletion:
@@ -89,11 +130,16 @@ class PrefixDeletion:
         deleted = 0
         try:
             for _ in range(passes):
-                scan, was_empty = self._scan(), True
+                scan, was_empty, counters = self._scan(), True, _Counters()
                 while not scan.is_done:
-                    keys = [entry.key for entry in await scan.next_page()]
-                    was_empty &= not keys
-                    deleted += await delete_keys(keys)
+                    page = list(await scan.next_page())
+                    was_empty &= not page
+                    others = counters.hold_back(page)
+                    deleted += await delete_keys([_deletion(each) for each in others])
+                    due = counters.take_due(scan.is_done)
+                    deleted += await delete_keys(
+                        [_deletion(each, if_version=each.version) for each in due]
+                    )
                 if was_empty:
                     break
         except Error as error:

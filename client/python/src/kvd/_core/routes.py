@@ -6,6 +6,12 @@ from ..v1 import cluster_pb2
 from ..v1 import kv_pb2 as pb
 
 
+def tag_of(key: bytes) -> bytes:
+    """Returns b"" if the key has no tag."""
+    tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
+    return tag if is_closed else b""
+
+
 class Routes:
     def __init__(self, ring: cluster_pb2.GetRingResponse) -> None:
         self.cluster_id = ring.cluster_id
@@ -19,8 +25,7 @@ class Routes:
 
     def partition_of(self, key: bytes) -> int:
         if self._has_tags and b"{" in key:
-            tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
-            key = tag if tag and is_closed else key
+            key = tag_of(key) or key
         return xxh3_64_intdigest(key) * len(self._owners) >> 64  # Its top bits.
 
     def learn(self, served: pb.Served) -> None:
