@@ -2,6 +2,7 @@ package kvd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,8 +24,8 @@ func (c *Client) Append(ctx context.Context, log string, value []byte, options .
 // Append returns an item that adds an event to a log, like [Client.Append]. It copies the value.
 //
 // The item may stand anywhere in its list, and [WithPositions] reports its position. All logs of
-// one list must have the same {tag}. All appends to one log must have the same expiry, and only the
-// first of them may have conditions.
+// one list must have the same {tag}. All appends to one log must have the same expiry. Conditions
+// test the log's counter before all of them.
 func Append(log string, value []byte, options ...WriteOption) Item {
 	return appendWithoutCopy(log, bytes.Clone(value), options)
 }
@@ -61,26 +62,33 @@ func (op operation) reportPositions(items []*pb.BatchItem, positions []uint64) {
 // mergeAppend adds an append to the encoded ones, which have one item for each log. It leaves the
 // caller's item unchanged, because that may be used again.
 func mergeAppend(appends []*pb.BatchItem, item Item) ([]*pb.BatchItem, error) {
-	values := item.write.GetAppend().Values
+	w, values := item.write, item.write.GetAppend().Values
 	at := slices.IndexFunc(appends, func(a *pb.BatchItem) bool { return string(a.Key) == item.key })
 	if at < 0 {
-		w := item.write
 		events := &pb.KeyWrite_Append{Values: slices.Clone(values)}
 		item.write = &pb.KeyWrite{Action: &pb.KeyWrite_Append_{Append: events},
 			IfVersion: w.IfVersion, IfValue: w.IfValue, IfExists: w.IfExists, Expiry: w.Expiry}
 		return append(appends, item.encode()), nil
 	}
 	first := appends[at].GetWrite()
-	if item.hasCondition() {
-		return nil, invalid("only the first append to a log may have a condition; move it there")
+	if contradict(first.IfVersion, w.IfVersion) || contradict(first.IfExists, w.IfExists) ||
+		first.IfValue != nil && w.IfValue != nil && !bytes.Equal(first.IfValue, w.IfValue) {
+		return nil, invalid("the appends to this log differ in a condition; conditions test the " +
+			"counter before all appends, so give only one")
 	}
-	if first.GetTtlMs() != item.write.GetTtlMs() ||
-		first.GetExpiresAtMs() != item.write.GetExpiresAtMs() {
+	if first.GetTtlMs() != w.GetTtlMs() || first.GetExpiresAtMs() != w.GetExpiresAtMs() {
 		return nil, invalid("the appends to this log differ in their expiry; give all the same one")
+	}
+	first.IfVersion = cmp.Or(first.IfVersion, w.IfVersion)
+	first.IfExists = cmp.Or(first.IfExists, w.IfExists)
+	if first.IfValue == nil {
+		first.IfValue = w.IfValue
 	}
 	first.GetAppend().Values = append(first.GetAppend().Values, values...)
 	return appends, nil
 }
+
+func contradict[T comparable](a, b *T) bool { return a != nil && b != nil && *a != *b }
 
 // Append adds an event to a log at the commit. It reads nothing, so other appends are no conflict,
 // and the reads of this run do not see it. It takes [TTL] or [ExpiresAt], but no condition.

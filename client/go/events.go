@@ -12,6 +12,7 @@ const (
 	positionDigits   = 20
 	eventSuffixBytes = 1 + positionDigits // An event's key is longer than its log's name by this.
 	mostPageEvents   = 10_000
+	leastPageBytes   = 64 << 10
 )
 
 // A LogEvent is an event of an event log.
@@ -100,13 +101,13 @@ type logReader struct {
 	position    uint64 // The position of the last event that the program has.
 	hasPosition bool   // False until the first page, if the program has given no position.
 	left        int64  // How many more events the program wants.
-	wasPageSlow bool
-	isOver      bool // The loop has ended, so yield must not be called again.
+	pageBytes   uint32 // The size of the next page. It shrinks on a slow link.
+	isOver      bool   // The loop has ended, so yield must not be called again.
 }
 
 // begin applies the options. It ends the loop and returns false if an argument is wrong.
 func (r *logReader) begin(options []LogOption) bool {
-	r.left = noLimit
+	r.left, r.pageBytes = noLimit, slowPageBytes
 	var err error
 	if r.log == "" {
 		err = errEmptyKey
@@ -134,19 +135,21 @@ func (r *logReader) fail(err error) {
 // readPage returns the events that follow the position.
 func (r *logReader) readPage(ctx context.Context) (*pb.ReadEventsResponse, error) {
 	read := &pb.ReadEventsRequest{Log: []byte(r.log), Limit: uint32(min(r.left, mostPageEvents)),
-		MaxBytes: mostScannedBytes}
+		MaxBytes: r.pageBytes}
 	if r.hasPosition {
 		read.After = new(r.position)
-	}
-	if r.wasPageSlow {
-		read.MaxBytes = slowPageBytes
 	}
 	began := time.Now()
 	answer, err := r.client.run(ctx, operation{name: r.name, key: r.log,
 		request: &request{Request: &pb.PipelineRequest_Operation_ReadEvents{ReadEvents: read}}})
-	r.wasPageSlow = time.Since(began) > slowPage
-	if err != nil {
+	switch {
+	case err != nil:
+		r.pageBytes = max(r.pageBytes/4, leastPageBytes)
 		return nil, err
+	case time.Since(began) > slowPage:
+		r.pageBytes = min(r.pageBytes, slowPageBytes)
+	default:
+		r.pageBytes = min(2*r.pageBytes, mostScannedBytes)
 	}
 	page := answer.GetReadEvents()
 	r.position, r.hasPosition = page.First-1, true

@@ -70,6 +70,7 @@ func (m *Mirror) onBreak() {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 	m.hold.onBreak(uptime())
+	m.syncs.onBreak()
 }
 
 func (m *Mirror) onOutage(err error) {
@@ -108,7 +109,7 @@ func (m *Mirror) apply(update Update, since time.Duration) {
 	m.show(opens, func() []Entry {
 		changes := m.hold.apply(update, since, now)
 		if len(syncs) > 0 || !isClosed(m.isOpen) { // These callers wait for the newest state.
-			changes = append(changes, m.hold.end()...)
+			changes = append(changes, m.table.thaw()...)
 		}
 		return changes
 	})
@@ -125,7 +126,7 @@ func (m *Mirror) endHold() {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 	if m.life.Err() == nil && m.table.isFrozen() && uptime() >= m.hold.deadline() {
-		m.show(false, m.hold.end)
+		m.show(false, m.table.thaw)
 	} else if m.life.Err() == nil {
 		m.setTimer()
 	}

@@ -18,8 +18,12 @@ type mirrorHold struct {
 
 	isBroken   bool // The watch has failed, and none has caught up since.
 	brokenAt   time.Duration
-	isInOutage bool      // The watch has been broken for long enough to count as an outage.
-	knownTime  time.Time // The latest time of the cluster that an update has had.
+	isInOutage bool // The watch has been broken for long enough to count as an outage.
+
+	asOf       time.Time     // Of the last update.
+	stalledFor time.Duration // For how long the updates have had that AsOf.
+	knownTime  time.Time     // The latest time of the cluster that an update has had.
+	knownAt    time.Duration // When that update came.
 
 	// atRisk has the keys that may be missing. It is nil unless an outage is under way or recent.
 	atRisk   map[string]bool
@@ -59,7 +63,7 @@ func (h *mirrorHold) apply(update Update, since, now time.Duration) (changes []E
 	}
 	switch {
 	case now >= h.deadline():
-		return h.end()
+		return h.table.thaw()
 	case h.lacksKey():
 		return nil
 	case wasFrozen:
@@ -72,31 +76,31 @@ func (h *mirrorHold) apply(update Update, since, now time.Duration) (changes []E
 // deadline returns when the present hold must end. A further outage does not prolong it.
 func (h *mirrorHold) deadline() time.Duration { return min(h.until, h.frozenAt+longestHold) }
 
-// end stops waiting for keys, and returns the changes that were held back.
-func (h *mirrorHold) end() []Entry {
-	h.atRisk = nil
-	return h.table.thaw()
-}
-
 func (h *mirrorHold) detectOutage(update Update, waited, now time.Duration) {
+	// A node without a majority goes on reporting progress for a while, but its time stands still.
+	h.stalledFor += waited
 	isOutage := h.isInOutage || waited >= progress+leastOutage ||
-		h.isBroken && now-h.brokenAt >= leastOutage
+		h.isBroken && now-h.brokenAt >= leastOutage || h.stalledFor >= progress+2*leastOutage
+	if update.AsOf.IsZero() || !update.AsOf.Equal(h.asOf) {
+		h.asOf, h.stalledFor = update.AsOf, 0
+	}
 	h.isBroken = h.isBroken && !update.CaughtUp
 	if isOutage && (!h.isInOutage || !h.isBroken) { // The outage is new, or has just ended.
 		h.atRisk, h.endTime, h.until = h.table.expiringKeys(), time.Time{}, now+longestHold
 		if h.isInOutage = h.isBroken; h.isInOutage {
 			h.until = never
 		}
-		// The first response of a silent watch may still have the time from before the silence.
-		h.knownTime = h.knownTime.Add(waited)
 	}
 	reported := update.AsOf
 	for _, each := range update.Times {
 		reported = later(reported, each)
 	}
-	h.knownTime = later(h.knownTime, reported)
 	if !h.isInOutage && h.endTime.IsZero() && !reported.IsZero() {
-		h.endTime = h.knownTime
+		// The first response of a silent watch may still have the time from before the silence.
+		h.endTime = later(reported, h.knownTime.Add(now-h.knownAt))
+	}
+	if reported.After(h.knownTime) {
+		h.knownTime, h.knownAt = reported, now
 	}
 }
 

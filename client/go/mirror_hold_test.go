@@ -88,6 +88,15 @@ func TestABreakOfTheWatchIsAnOutageOnlyIfItLastsASecond(t *testing.T) {
 	}
 }
 
+func TestAWatchWhoseTimeStandsStillHasAnOutage(t *testing.T) {
+	s := newHoldScene(true)
+	for ; s.now < 3*time.Second; s.now += time.Second {
+		s.apply(Update{CaughtUp: true, AsOf: time.Unix(1, 0)}, s.now, s.now+time.Second)
+	}
+	equal(t, s.at(4), nil)
+	equal(t, s.keys(), []string{"a", "b", "late"})
+}
+
 func TestAnOldTimeInTheFirstResponseDoesNotShortenAnOutage(t *testing.T) {
 	s := newHoldScene(true)
 	s.apply(Update{CaughtUp: true, AsOf: time.Unix(1, 0)}, s.now, 4*time.Second)

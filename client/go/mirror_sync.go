@@ -8,8 +8,8 @@ import (
 var errMirrorClosed = errorf(ErrClosed, "the mirror is closed; open a new one")
 
 // Sync returns once the mirror shows every write that was acknowledged before the call, and the
-// callbacks for these writes have returned. A callback therefore must not call it. Sync also ends
-// the wait for expired keys after an outage.
+// callbacks for these writes have returned. A callback therefore must not call it. Sync does not
+// wait for keys that have expired in an outage.
 func (m *Mirror) Sync(ctx context.Context) error {
 	if m == nil {
 		return during("sync a mirror", invalid("Client.Mirror has not returned it yet"))
@@ -71,6 +71,13 @@ func (s *mirrorSyncs) beginWatch(life context.Context) (context.Context, context
 	ctx, cancel := context.WithCancel(life)
 	s.watch, s.hasCaughtUp, s.endWatch = s.watch+1, false, cancel
 	return ctx, cancel
+}
+
+// onBreak notes that the watch has to catch up again.
+func (s *mirrorSyncs) onBreak() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hasCaughtUp = false
 }
 
 // onCaughtUp takes the calls that the current watch serves, and ends the watch if others remain.

@@ -75,6 +75,17 @@ func TestOnlyAWatchThatBeganAfterASyncServesIt(t *testing.T) {
 	equal(t, second.Err(), nil)
 }
 
+func TestASyncDoesNotEndAWatchThatCatchesUpAfterABreak(t *testing.T) {
+	m := &Mirror{syncs: mirrorSyncs{waiting: map[chan struct{}]int{}}}
+	watch, _ := m.syncs.beginWatch(ctx)
+	m.syncs.onCaughtUp()
+	m.onBreak()
+	m.syncs.join()
+	equal(t, watch.Err(), nil)
+	m.syncs.onCaughtUp()
+	equal(t, watch.Err(), context.Canceled)
+}
+
 func TestAHoldEndsInTimeWithoutAFurtherUpdate(t *testing.T) {
 	t.Parallel()
 	updates := make(chan int, 1)
