@@ -36,8 +36,11 @@ export interface TrimOptions extends CallOptions {
 /** Consecutive events, of which the first has the position `first`. */
 export type EventPage = Pick<ReadEventsResponse, "first" | "values">;
 
-/** The size of the first page, and of one that follows a slow page. */
+/** The size of the first page, and the most that follows a slow page. */
 const SHORT_PAGE_BYTES = 1 << 20;
+const LEAST_PAGE_BYTES = 64 << 10;
+
+type RunRead = (read: Operation<ReadEventsResponse>) => Promise<ReadEventsResponse>;
 
 function readOf(request: ReadEventsRequest): Operation<ReadEventsResponse> {
   const { log, after } = request;
@@ -59,14 +62,17 @@ export class EventPager {
     private readonly log: Buffer,
     /** Of the last event that was read. It is undefined only before the first page. */
     public position: bigint | undefined,
-    private readonly run: (read: Operation<ReadEventsResponse>) => Promise<ReadEventsResponse>,
+    private readonly run: RunRead,
+    /** Calls `attempt` until it gives up. By default, the first failure is final. */
+    private readonly persist = (attempt: () => Promise<ReadEventsResponse>) => attempt(),
   ) {}
 
   /** Yields up to `limit` events, and none that were appended after its first page was read. */
   pages(limit = Infinity): AsyncGenerator<EventPage, void> {
     let missing = limit;
     const next = async () => {
-      const { first, values, last } = await this.#read(Math.min(missing, MAX_PAGE_KEYS));
+      const wanted = Math.min(missing, MAX_PAGE_KEYS);
+      const { first, values, last } = await this.persist(() => this.#read(wanted));
       missing = Math.min(missing, Number(last - first) + 1) - values.length;
       if (values.length === 0) missing = 0;
       return { first, values };
@@ -75,10 +81,16 @@ export class EventPager {
   }
 
   async #read(limit: number): Promise<ReadEventsResponse> {
-    const began = now();
-    const request = { log: this.log, after: this.position, limit, maxBytes: this.#maxBytes };
-    const page = await this.run(readOf(request));
-    this.#maxBytes = now() - began > SLOW_PAGE ? SHORT_PAGE_BYTES : MAX_PAGE_BYTES;
+    const [began, maxBytes] = [now(), this.#maxBytes];
+    const request = { log: this.log, after: this.position, limit, maxBytes };
+    const page = await this.run(readOf(request)).catch((error: unknown) => {
+      this.#maxBytes = Math.max(maxBytes >> 2, LEAST_PAGE_BYTES); // The link may be too slow.
+      throw error;
+    });
+    const isSlow = now() - began > SLOW_PAGE;
+    this.#maxBytes = isSlow
+      ? Math.min(maxBytes, SHORT_PAGE_BYTES)
+      : Math.min(2 * maxBytes, MAX_PAGE_BYTES);
     this.position = page.first + BigInt(page.values.length - 1);
     return page;
   }
@@ -109,7 +121,7 @@ export async function* existingPages(
 ): AsyncGenerator<EventPage, void> {
   checkOptions("a read of events", options, ["after", "limit", ...CALL]);
   const limit = options.limit === undefined ? Infinity : toLimit(options.limit, "the read");
-  const run = (read: Operation<ReadEventsResponse>) => engine.run(read, engine.budget(options));
+  const run: RunRead = (read) => engine.run(read, engine.budget(options));
   yield* new EventPager(toKey(log), toAfter(options), run).pages(limit);
 }
 

@@ -31,9 +31,8 @@ export async function* followedPages(
   const outages = new OutageReporter(WHAT, engine.nodes, timeout, onOutage);
   const ended = new AbortController();
   const life = engine.budget({ signal, timeout: Infinity }).until(ended.signal);
-  const pager = new EventPager(log, toAfter(options), (read) =>
-    readThroughOutages(engine, read, life, outages),
-  );
+  const reads = new PatientReads(engine, life, outages);
+  const pager = new EventPager(log, toAfter(options), reads.run, reads.persist);
   const stopLearning = engine.nodes.keepLearning();
   try {
     yield* pager.pages();
@@ -52,25 +51,36 @@ export async function* followedPages(
   }
 }
 
-async function readThroughOutages<T>(
-  engine: Engine,
-  read: Operation<T>,
-  life: Budget,
-  outages: OutageReporter,
-): Promise<T> {
-  for (let timeout = FIRST_READ_TIMEOUT; ;) {
-    const began = now();
-    try {
-      const page = await engine.run(read, life.atMost(timeout));
-      outages.onRecovery();
-      return page;
-    } catch (error) {
-      if (life.aborted || !(error instanceof KvdError)) throw error;
-      if (error instanceof TimeoutError) timeout = Math.min(2 * timeout, LONGEST_READ_TIMEOUT);
-      outages.onFailure(error, began);
+/** Repeats the read of a page through outages. */
+class PatientReads {
+  #timeout = FIRST_READ_TIMEOUT;
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly life: Budget,
+    private readonly outages: OutageReporter,
+  ) {}
+
+  readonly run = <T>(read: Operation<T>): Promise<T> =>
+    this.engine.run(read, this.life.atMost(this.#timeout));
+
+  readonly persist = async <T>(attempt: () => Promise<T>): Promise<T> => {
+    for (this.#timeout = FIRST_READ_TIMEOUT; ;) {
+      const began = now();
+      try {
+        const page = await attempt();
+        this.outages.onRecovery();
+        return page;
+      } catch (error) {
+        if (this.life.aborted || !(error instanceof KvdError)) throw error;
+        if (error instanceof TimeoutError) {
+          this.#timeout = Math.min(2 * this.#timeout, LONGEST_READ_TIMEOUT);
+        }
+        this.outages.onFailure(error, began);
+      }
+      await this.life.sleep(this.outages.nextPause());
     }
-    await life.sleep(outages.nextPause());
-  }
+  };
 }
 
 /** Decides what the updates of a log's watch mean for its follower. Does no I/O. */
@@ -108,13 +118,16 @@ export class LogUpdates {
     const [previous, counter] = [this.#counter, counterOf(last)];
     if (counter === undefined) return { values: [], needsRead: true };
     this.#counter = counter;
+    // A merged event may hide that the counter had reached the position before it fell.
+    const hasFallen = counter < previous || (last?.catchingUp && counter < position);
+    if (hasRestart || hasFallen) return { values: [], needsRead: true };
     const values = [];
     for (let next = position + 1n; next <= counter; next++) {
       const value = puts.get(`${next}`.padStart(POSITION_DIGITS, "0"));
       if (!value) return { values, needsRead: true };
       values.push(value);
     }
-    return { values, needsRead: hasRestart || counter < previous };
+    return { values, needsRead: false };
   }
 }
 

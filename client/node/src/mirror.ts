@@ -201,6 +201,7 @@ export class Mirror implements Iterable<Entry> {
     const [atomic, onOutage] = [this.#isAtomic, this.#report];
     const options = { prefix, resume, signal, timeout, atomic, onOutage, restarts: true };
     const onFailure = () => {
+      this.#hasWatchCaughtUp = false;
       this.#outageHold.onFailure(now());
     };
     for await (const update of watch(this.#engine, options, { what: "a mirror", onFailure })) {

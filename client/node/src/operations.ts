@@ -1,5 +1,6 @@
 // Builds the request of each operation from the caller's arguments, and its result from the answer.
 
+import { isDeepStrictEqual } from "node:util";
 import { KvdError, OutcomeUnknownError, RefusedError, quote } from "./errors";
 import * as pb from "./generated/kvd/v1/kv";
 import * as input from "./input";
@@ -61,7 +62,7 @@ export const PLAIN_READ: pb.ReadRequest = {
   ranges: [],
   excludesWriters: false,
 };
-const CONDITIONS = ["ifVersion", "ifValue", "ifExists"];
+const CONDITIONS = ["ifVersion", "ifValue", "ifExists"] as const;
 const REPEAT = [...input.CALL, "requestId"];
 const READ = [...input.CALL, "stale"];
 const TERMS = {
@@ -326,8 +327,22 @@ export function toItem(item: api.Item): CheckedItem {
   const action = actionOf(item);
   const fields = (action.put ?? action.append) ? ["action", "key", "value"] : ["action", "key"];
   if (action.increment) fields.push("by");
+  if (action.append) fields.push(...CONDITIONS);
   input.checkOptions(`the item ${item.action}`, item, [...fields, ...TERMS[item.action]]);
   return { key: input.toKey(item.key), write: withTerms(action, item) };
+}
+
+function joinConditions(into: pb.KeyWrite, { key, write }: CheckedItem): void {
+  for (const name of CONDITIONS) {
+    if (write[name] === undefined) continue;
+    if (into[name] !== undefined && !isDeepStrictEqual(into[name], write[name])) {
+      throw new TypeError(
+        `the appends to the log ${quote(key)} differ in ${name}; not written; conditions test ` +
+          "the counter before all appends, so give only one",
+      );
+    }
+    Object.assign(into, { [name]: write[name] });
+  }
 }
 
 /** Adds an item of toItem() to the one item that its log may have. `appends` is by name. */
@@ -337,6 +352,7 @@ export function mergeAppend(appends: Map<string, CheckedItem>, item: CheckedItem
   if (!earlier) {
     appends.set(input.nameOf(item.key), item);
   } else if (earlier.ttlMs === ttlMs && earlier.expiresAtMs === expiresAtMs) {
+    joinConditions(earlier, item);
     earlier.append?.values.push(...(append?.values ?? []));
   } else {
     throw new TypeError(

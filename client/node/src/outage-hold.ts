@@ -100,6 +100,8 @@ export class OutageHold {
   #brokeAt: number | undefined;
   /** The highest cluster time of the last update that had one, and when that arrived. */
   #known: { time: number; at: number } | undefined;
+  /** The `asOf` of the last update, and when it first came. */
+  #asOf: { time: number; at: number } | undefined;
   #aftermath: Aftermath | undefined;
   #held: MergedUpdate | undefined;
 
@@ -141,11 +143,13 @@ export class OutageHold {
   #follow({ caughtUp, asOf, times }: WatchUpdate, at: number): void {
     const wasSilent = at - this.heardAt >= PROGRESS + SHORTEST_OUTAGE;
     const wasBroken = at - (this.#brokeAt ?? at) >= SHORTEST_OUTAGE;
-    if ((wasSilent || wasBroken) && this.#aftermath?.hasOutageEnded !== false) {
-      const until = at + LONGEST_HOLD;
-      this.#aftermath = { until, hasOutageEnded: false, endTime: 0, isEndTimeFinal: false };
+    // A node without a majority goes on reporting progress for a while, but its time stands still.
+    const wasStalled = at - (this.#asOf?.at ?? at) >= PROGRESS + 2 * SHORTEST_OUTAGE;
+    if ((wasSilent || wasBroken || wasStalled) && this.#aftermath?.hasOutageEnded !== false) {
+      this.#aftermath = { until: at, hasOutageEnded: false, endTime: 0, isEndTimeFinal: false };
     }
     let time = asOf?.getTime() ?? 0;
+    if (time !== this.#asOf?.time) this.#asOf = time > 0 ? { time, at } : undefined;
     for (const each of times?.values() ?? []) time = Math.max(time, each.getTime());
 
     const aftermath = this.#aftermath;
@@ -153,15 +157,15 @@ export class OutageHold {
       // A node that was frozen first repeats its old time, although at least this much has passed.
       const earliest = this.#known ? this.#known.time + at - this.#known.at : 0;
       aftermath.endTime = Math.max(aftermath.endTime, time, earliest);
+      if (!aftermath.hasOutageEnded) aftermath.until = at + LONGEST_HOLD;
       if (!aftermath.hasOutageEnded && (caughtUp || this.#brokeAt === undefined)) {
         aftermath.hasOutageEnded = true;
-        aftermath.until = at + LONGEST_HOLD;
         delete aftermath.atRisk;
       }
       aftermath.isEndTimeFinal = aftermath.hasOutageEnded && time > 0;
     }
     this.heardAt = at;
-    if (time > 0) this.#known = { time, at };
+    if (time > 0 && time !== this.#known?.time) this.#known = { time, at };
     if (caughtUp) this.#brokeAt = undefined;
   }
 

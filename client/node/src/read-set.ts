@@ -100,10 +100,13 @@ export class ReadSet {
       await this.release();
       return undefined;
     }
-    const renewable = [...this.used.values()].filter(isRenewable);
-    const changed = await this.#confirmValues(renewable);
-    // The other keys are read afterwards, so equal versions prove their values for that moment too.
-    const others = [...this.used.values()].filter((read) => !isRenewable(read));
+    // A value or an absence can come back, so these must be seen at one moment. The other keys are
+    // read afterwards, and their equal versions prove their values for that moment too.
+    const used = [...this.used.values()];
+    const hasRenewable = used.some(isRenewable);
+    const goesFirst = (read: Read): boolean => hasRenewable && (!read.entry || isRenewable(read));
+    const changed = await this.#confirmValues(used.filter(goesFirst));
+    const others = used.filter((read) => !goesFirst(read));
     const keys = this.#withUnused(others.map(({ key }) => key));
     if (keys.length === 0) return changed;
     const current = await this.reservation.readAndRelease(keys, { omitValues: true });
@@ -115,14 +118,16 @@ export class ReadSet {
     await this.reservation.release(this.#withUnused(this.keys));
   }
 
-  /** Returns a key whose value has changed. */
-  async #confirmValues(reads: (Read & { entry: Entry })[]): Promise<Buffer | undefined> {
+  /** Returns a key whose value or existence has changed. */
+  async #confirmValues(reads: Read[]): Promise<Buffer | undefined> {
     const keys = reads.map(({ key }) => key);
     if (keys.length === 0) return undefined;
     try {
       const current = await this.reservation.readAndRelease(keys, { acceptsParts: true });
-      return reads.find(({ entry }, at) => !current[at] || !hasValue(current[at], entry.value))
-        ?.key;
+      return reads.find(({ entry }, at) => {
+        const found = current[at];
+        return entry && found ? !hasValue(found, entry.value) : entry !== found;
+      })?.key;
     } catch (error) {
       if (!refusedWith(error, "VALUE_TOO_LARGE")) throw error;
       return keys[0]; // The old values would have fitted into one read.

@@ -26,7 +26,12 @@ export interface Pair {
   value: Buffer;
 }
 
-interface Held extends Pair {
+interface Own extends Pair {
+  /** Other clients may claim the key with the same value, so a read cannot tell who has it. */
+  isClaim: boolean;
+}
+
+interface Held extends Own {
   version: bigint;
   /** It is taken to have expired. */
   isAbsent: boolean;
@@ -35,7 +40,7 @@ interface Held extends Pair {
 }
 
 interface Batch {
-  items: (CheckedItem & Pair)[];
+  items: (CheckedItem & Own)[];
   /** Undefined in a renewal. */
   put: Pair | undefined;
   /** The milliseconds since it was first sent. */
@@ -43,8 +48,6 @@ interface Batch {
   /** After an unknown outcome, unless the cluster has forgotten it. */
   requestId?: string | undefined;
 }
-
-const isClaim = ({ items }: Batch) => items[0]?.write.ifExists === false;
 
 export class SessionGroup {
   /** The key whose last write is oldest is first. */
@@ -71,7 +74,7 @@ export class SessionGroup {
     return this.#inTurn(budget, async () => {
       this.owner.admit(put, this);
       const result = await this.#send(
-        { items: [{ ...put, write }], put, age: stopwatch() },
+        { items: [{ ...put, write, isClaim: onlyIfAbsent }], put, age: stopwatch() },
         budget,
       );
       return result.written ? result : { written: false, actualVersion: result.actualVersion };
@@ -143,9 +146,9 @@ export class SessionGroup {
   #newRenewal(): Batch {
     const ttlMs = BigInt(this.owner.ttl);
     const touch = { ifEnd: KeyWrite_Touch_IfEnd.IF_END_UNSPECIFIED };
-    const items = [...this.#keys.values()].map(({ key, value, version, isAbsent }) => {
+    const items = [...this.#keys.values()].map(({ key, value, version, isAbsent, isClaim }) => {
       const write = isAbsent ? { put: { value }, ifVersion: 0n } : { touch, ifVersion: version };
-      return { key, value, write: { ...write, ttlMs } };
+      return { key, value, isClaim, write: { ...write, ttlMs } };
     });
     return { items, put: undefined, age: stopwatch() };
   }
@@ -155,7 +158,7 @@ export class SessionGroup {
     const { items, put, requestId } = batch;
     let result;
     try {
-      const advice = isClaim(batch)
+      const advice = items[0]?.isClaim
         ? "delete it through the session, and claim it again"
         : "put it again";
       const operation = { ...atomic("batch", items, { requestId }), advice };
@@ -179,10 +182,10 @@ export class SessionGroup {
     if (put) this.owner.recount(put.key, this.#keys.get(nameOf(put.key)), this);
   }
 
-  #onWritten({ age }: Batch, { key, value }: Pair, version: bigint): void {
+  #onWritten({ age }: Batch, { key, value, isClaim }: Own, version: bigint): void {
     if (this.#keys.get(nameOf(key))?.isAbsent) this.owner.onRestored(key);
     this.#keys.delete(nameOf(key));
-    this.#keys.set(nameOf(key), { key, value, version, isAbsent: false, age });
+    this.#keys.set(nameOf(key), { key, value, isClaim, version, isAbsent: false, age });
   }
 
   /**
@@ -248,20 +251,20 @@ export class SessionGroup {
       });
     }
     if (!batch || !this.#unanswered) return;
-    // Another client may have claimed the key with the same value.
-    if (!isClaim(batch)) await this.#adopt(batch, budget);
+    await this.#adopt(batch, budget);
     this.#finish(batch);
   }
 
   async #adopt(batch: Batch, budget: Budget): Promise<void> {
-    const reads = batch.items.map(({ key }) =>
+    const items = batch.items.filter(({ isClaim }) => !isClaim);
+    const reads = items.map(({ key }) =>
       this.engine.run(get(key, {}, { acceptsParts: true }), budget),
     );
     const entries = await Promise.all(reads).catch((error: unknown) => {
       if (refusedWith(error, "PERMISSION_DENIED", "KEY_TOO_LARGE")) return [];
       throw error;
     });
-    batch.items.forEach((item, at) => {
+    items.forEach((item, at) => {
       const entry = entries[at];
       const isNew = entry?.expiresAt && entry.version !== this.#keys.get(nameOf(item.key))?.version;
       if (isNew && hasValue(entry, item.value)) this.#onWritten(batch, item, entry.version);

@@ -71,7 +71,8 @@ export type Item =
   | ({ action: "delete" | "check"; key: Bytes } & Conditions)
   | ({ action: "increment"; key: Bytes; by?: bigint | number | undefined } & Conditions & Expiry)
   | ({ action: "touch"; key: Bytes } & TouchTerms)
-  | ({ action: "append"; key: Bytes; value: Bytes } & EventExpiry);
+  /** The conditions test the log's counter before all appends of the list. */
+  | ({ action: "append"; key: Bytes; value: Bytes } & Conditions & EventExpiry);
 
 /** The keys that satisfy each field that is given. */
 export interface Range {

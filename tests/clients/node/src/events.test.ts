@@ -46,6 +46,11 @@ test("a follower reads if its log may have lost events", () => {
   }
 });
 
+test("a follower delivers nothing of an update that casts doubt on the log", () => {
+  assert.equal(followerFrom(5n)(5n, [eventOf("restart", ""), event(6), counter(6)]), "read");
+  assert.equal(followerFrom(5n)(8n, [{ ...counter(7), catchingUp: true }]), "read");
+});
+
 let node: support.DevNode;
 
 describe("a client", { timeout: 5 * support.PATIENCE }, () => {

@@ -77,6 +77,22 @@ test("the old time of a node that was frozen does not count as the end of the ou
   assert.equal(take(9100, [expired("a")]), "held");
 });
 
+test("a watch whose time stands still has an outage", () => {
+  const { take } = mirrorOf({ a: 3500 });
+  for (const at of [2000, 3000]) take(at, [], { asOf: new Date(1000) });
+  assert.equal(take(4000, [expired("a")]), "held");
+});
+
+test("a long catch-up can begin a hold, but does not prolong one", () => {
+  const { hold, take } = mirrorOf({ a: 1500 }, false);
+  const catchingUp = { caughtUp: false, asOf: undefined };
+  hold.onFailure(1100);
+  for (let at = 2500; at < 9000; at += 1000) take(at, [], catchingUp);
+  assert.equal(take(9000, [expired("a")], catchingUp), "held");
+  assert.equal(take(13_000, [], catchingUp), "held");
+  assert.equal(take(14_000, [], catchingUp), "expired a");
+});
+
 test("an expiry is held also while the new watch is still catching up", () => {
   const { hold, take } = mirrorOf({ a: 1500 }, false);
   hold.onFailure(1100);
