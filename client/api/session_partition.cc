@@ -69,14 +69,17 @@ void SessionPartition::OnProgramsAnswer(const Write& write, const BatchAnswer& a
   if (!write.value) {
     keys_.erase(write.key);
   } else if (answer.written()) {
-    Add(write.key, *write.value, answer.version);
+    Add(write, answer.version);
   }
 }
 
-void SessionPartition::Add(const std::string& key, const std::string& value, Version version) {
+void SessionPartition::Add(const Write& put, Version version) {
   const Duration due = sent_at_ + Duration(ttl_) / 3;
   if (!is_closing_) renew_at_ = keys_.empty() ? due : std::min(renew_at_, due);
-  keys_[key] = {value, version, sent_at_};
+  keys_[put.key] = {.value = put.value.value_or(""),
+                    .version = version,
+                    .renewed_at = sent_at_,
+                    .is_claim = put.is_claim};
 }
 
 // An answer names only one key. Finding the others by further renewals could take longer than their
@@ -122,14 +125,15 @@ void SessionPartition::Adopt(const std::string& key, Version version) {
   own.version = version;
 }
 
-// A key that is absent or has another value is left to the next renewal.
+// A key that is absent or has another value is left to the next renewal. So is a claimed key,
+// because another client may have claimed it since, with the same value.
 void SessionPartition::OnRead(const std::optional<Entry>& entry) {
   const std::string key = std::move(doubted_.extract(doubted_.begin()).value());
   const auto value = entry ? std::optional(entry->value) : std::nullopt;
   if (write_ && write_->key == key && write_->value == value) {
     keys_.erase(key);
-    if (entry) Add(key, entry->value, entry->version);
-  } else if (entry && Has(key) && keys_.at(key).value == value) {
+    if (entry) Add(*write_, entry->version);
+  } else if (entry && Has(key) && keys_.at(key).value == value && !keys_.at(key).is_claim) {
     Adopt(key, entry->version);
   }
 }

@@ -74,6 +74,7 @@ class SessionPartition {
     Version version = 0;
     Duration renewed_at{};     // When its last successful write was first sent.
     bool has_expired = false;  // As far as is known. It is to be put again.
+    bool is_claim = false;
   };
 
   [[nodiscard]] std::vector<BatchItem> ItemsOf(const Write& write) const;
@@ -85,7 +86,7 @@ class SessionPartition {
   // Keeps, drops or restores a key, which was found with the version `actual`.
   void Judge(const std::string& key, Version actual, Duration now);
   [[nodiscard]] bool MayHaveExpired(const Key& own, Duration now) const;
-  void Add(const std::string& key, const std::string& value, Version version);
+  void Add(const Write& put, Version version);
   void Adopt(const std::string& key, Version version);
 
   std::chrono::milliseconds ttl_;

@@ -45,6 +45,9 @@ class WatchSession {
   // What came before the last update.
   [[nodiscard]] const WatchGap& gap() const { return gap_; }
 
+  // True if a call has replaced an earlier one, and has not caught up yet.
+  [[nodiscard]] bool is_catching_up() const { return stream_ && broken_since_; }
+
  private:
   Result<std::optional<WatchUpdate>> NextOfStream(Deadline until, const std::stop_token& interrupt);
 

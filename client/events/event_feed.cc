@@ -11,9 +11,11 @@
 namespace kvd::client {
 namespace {
 
+constexpr Duration kSlowEventPageTimeout = std::chrono::seconds(5);
+
 // A read needs a limit even if the follower has none, or else it could not shrink its pages.
 Duration TimeoutOfEventPage(Duration outage_timeout) {
-  return outage_timeout == Duration::zero() ? std::chrono::seconds(5) : outage_timeout;
+  return outage_timeout == Duration::zero() ? kSlowEventPageTimeout : outage_timeout;
 }
 
 }  // namespace
@@ -23,7 +25,8 @@ EventFeed::EventFeed(const std::shared_ptr<Core>& core, const std::string& log,
                      const FollowOptions& options)
     : core_(core),
       timeout_(options.timeout.value_or(core->timeout())),
-      pages_(core, log, {.after = options.after, .timeout = TimeoutOfEventPage(timeout_)},
+      page_timeout_(TimeoutOfEventPage(timeout_)),
+      pages_(core, log, {.after = options.after, .timeout = page_timeout_},
              EventPages::End::kOfLatestPage),
       watch_(core->EndpointsForWatch(), core->guard(), {.key = log}, {.restarts = true}, timeout_,
              /*accepts_parts=*/true),
@@ -55,6 +58,10 @@ Result<std::vector<Event>> EventFeed::FromPages(Deadline until) {
     waiting_since_.reset();
     backoff_.Reset();
   }
+  if (pages_.is_at_end()) {
+    page_timeout_ = TimeoutOfEventPage(timeout_);
+    pages_.set_timeout(page_timeout_);
+  }
   return events;
 }
 
@@ -70,6 +77,11 @@ Result<std::vector<Event>> EventFeed::FromWatch(Deadline until) {
 
 std::optional<Error> EventFeed::OnFailedRead(const Error& error) {
   const Deadline now = std::chrono::steady_clock::now();
+  // A program that wants to hear of outages early may allow less time than one round trip takes.
+  if (error.kind == ErrorKind::kTimedOut && page_timeout_ < kSlowEventPageTimeout) {
+    page_timeout_ = std::min(2 * page_timeout_, kSlowEventPageTimeout);
+    pages_.set_timeout(page_timeout_);
+  }
   if (MayPassForWatch(error)) {
     read_at_ = now + backoff_.NextPause();
     if (timeout_ == Duration::zero()) {

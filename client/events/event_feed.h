@@ -35,6 +35,7 @@ class EventFeed {
 
   const std::shared_ptr<Core> core_;
   const Duration timeout_;  // How long an outage lasts before it is reported. Zero: for ever.
+  Duration page_timeout_;
   EventPages pages_;
   WatchSession watch_;
   EventPicker picker_;

@@ -12,7 +12,7 @@ namespace kvd::client {
 namespace {
 
 // On a slow link the largest page would never arrive in time. Pages therefore shrink after a
-// timeout, and grow again while they are quick.
+// failure, and grow only while they are quick.
 constexpr uint32_t kLeastEventPageBytes = uint32_t{64} << 10U;
 constexpr Duration kQuickEventPage = std::chrono::milliseconds(500);
 
@@ -65,10 +65,11 @@ void EventPages::ReadAhead() {
 
 Result<std::vector<Event>> EventPages::Take(Result<EventPage> page) {
   if (!page.ok()) {
-    if (page.error().timed_out) page_bytes_ = std::max(page_bytes_ / 4, kLeastEventPageBytes);
+    page_bytes_ = std::max(page_bytes_ / 4, kLeastEventPageBytes);
     return BlameOldNode(page.error());
   }
-  if (page->took < kQuickEventPage) page_bytes_ = std::min(2 * page_bytes_, kMaxPageBytes);
+  page_bytes_ = page->took <= kQuickEventPage ? std::min(2 * page_bytes_, kMaxPageBytes)
+                                              : std::min(page_bytes_, kFirstPageBytes);
   after_ = page->events.empty() ? page->last : page->events.back().position;
   left_ -= page->events.size();
   if (!last_ || end_ == End::kOfLatestPage || page->events.empty()) last_ = page->last;

@@ -38,24 +38,29 @@ class EventPages {
   // Reads on behind `position`, up to the end that the log has then. REQUIRES: is_at_end().
   void ResumeAfter(uint64_t position);
 
+  // Sets the time limit of the pages that are asked for from now on.
+  void set_timeout(Duration timeout) { timeout_ = timeout; }
+
   [[nodiscard]] bool is_at_end() const { return last_ && (left_ == 0 || position() >= *last_); }
 
   // The position of the last event that was handed out or passed over.
   [[nodiscard]] uint64_t position() const { return after_.value_or(0); }
 
  private:
+  static constexpr uint32_t kFirstPageBytes = uint32_t{1} << 20U;
+
   [[nodiscard]] Result<Op> NextRequest() const;
   void ReadAhead();
   Result<std::vector<Event>> Take(Result<EventPage> page);
 
   const std::shared_ptr<Core> core_;
   const std::string log_;
-  const std::optional<Duration> timeout_;
+  std::optional<Duration> timeout_;
   const End end_;
   std::optional<uint64_t> after_;
   uint64_t left_;                 // How many more events the program wants.
   std::optional<uint64_t> last_;  // Where reading ends. Unknown until a page has arrived.
-  uint32_t page_bytes_ = kMaxPageBytes;
+  uint32_t page_bytes_ = kFirstPageBytes;
   std::stop_source stop_;
   std::future<Result<EventPage>> ahead_;  // It comes last, because its destructor waits.
 };

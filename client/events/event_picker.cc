@@ -23,7 +23,9 @@ EventPicker::Picked EventPicker::Pick(WatchUpdate update, uint64_t position) {
   const bool exists = change != nullptr && change->kind == WatchEvent::Kind::kPut;
   const std::optional<uint64_t> counter =
       exists ? ParseEventCounter(change->value) : std::optional<uint64_t>(0);
-  const uint64_t previous = counter_.value_or(position);
+  // A merged event may hide that the counter had reached the position before it fell.
+  const bool is_merged = change != nullptr && change->catching_up;
+  const uint64_t previous = std::max(counter_.value_or(position), is_merged ? position : 0);
   counter_ = counter.value_or(previous);
   if (!counter || *counter < previous || has_restart) return {.needs_pages = true};
 

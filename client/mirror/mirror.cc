@@ -42,7 +42,7 @@ class MirrorCore {
       auto update = watch_.Next(Deadline::max());
       if (!update.ok()) return update.error();
       caught_up = (*update)->caught_up;
-      Apply(**std::move(update));
+      Apply(**std::move(update), /*ends_hold=*/true);
     }
     thread_ = std::thread([this] { Follow(); });
     return std::nullopt;
@@ -83,7 +83,7 @@ class MirrorCore {
 
   void Follow() {
     constexpr Duration kLookEvery = std::chrono::milliseconds(100);
-    while (const auto turn = syncs_.NextTurn()) {
+    while (const auto turn = syncs_.NextTurn(watch_.is_catching_up())) {
       if (turn->needs_new_watch) watch_.Reconnect();
       auto update = watch_.Next(std::chrono::steady_clock::now() + kLookEvery, turn->interrupt);
       if (!update.ok()) {
@@ -117,7 +117,7 @@ class MirrorCore {
     table_.BeginAnew();
   }
 
-  void Apply(WatchUpdate update, bool ends_hold = false) ABSL_LOCKS_EXCLUDED(mu_) {
+  void Apply(WatchUpdate update, bool ends_hold) ABSL_LOCKS_EXCLUDED(mu_) {
     if (update.caught_up) has_warned_ = false;
     const Duration now = TimeSinceBoot();
     if (update.caught_up && std::exchange(as_of_, update.as_of_ms) != update.as_of_ms) {
@@ -132,10 +132,8 @@ class MirrorCore {
         table_.Apply(std::move(update), ChangesOf(report), UpdatedOf(report));
       } else {
         table_.Stage(std::move(update));
-        is_holding_ = awaited && table_.LacksKeyExpiringBy(*awaited);
-        // A sync that finds no key missing leaves the hold in force for those that expire next.
-        if (is_holding_ && !ends_hold) return;
-        if (std::exchange(is_holding_, false)) hold_.End();
+        is_holding_ = !ends_hold && awaited && table_.LacksKeyExpiringBy(*awaited);
+        if (is_holding_) return;
         table_.ShowStaged(ChangesOf(report), UpdatedOf(report));
       }
       current_at_ = followed_at_;

@@ -24,7 +24,7 @@ Result<std::monostate> MirrorSyncs::Await(Duration timeout) {
   std::unique_lock lock(mu_);
   if (!next_) next_ = std::make_shared<Round>();
   const std::shared_ptr<Round> round = next_;
-  if (!current_) interrupt_.request_stop();
+  if (!current_ && may_end_watch_) interrupt_.request_stop();
   changed_.notify_all();
   ++round->waiters;
   const auto has_ended = [&] { return round->result.has_value(); };
@@ -44,11 +44,12 @@ void MirrorSyncs::Close() {
   changed_.notify_all();
 }
 
-std::optional<MirrorSyncs::Turn> MirrorSyncs::NextTurn() {
+std::optional<MirrorSyncs::Turn> MirrorSyncs::NextTurn(bool is_catching_up) {
   const std::lock_guard lock(mu_);
   if (is_closed_) return std::nullopt;
   if (interrupt_.stop_requested()) interrupt_ = {};
-  const bool begins_round = next_ && !current_;
+  may_end_watch_ = !is_catching_up;
+  const bool begins_round = next_ && !current_ && may_end_watch_;
   if (begins_round) current_ = std::exchange(next_, nullptr);
   return Turn{begins_round, interrupt_.get_token()};
 }

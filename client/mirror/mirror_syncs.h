@@ -1,5 +1,5 @@
 // Connects the callers of Mirror::Sync() with the mirror's thread. A call is served by a watch that
-// begins after it. Calls that arrive while such a watch catches up share the next one, so that a
+// begins after it. Calls that arrive while a watch catches up share the next one, so that a
 // stream of calls cannot keep every watch from catching up.
 //
 // Threading: thread-safe. Await() and Close() are for the program, and the rest for the mirror's
@@ -32,7 +32,7 @@ class MirrorSyncs {
   void Close();
 
   // Call this before each wait for an update. Returns nullopt after Close().
-  [[nodiscard]] std::optional<Turn> NextTurn();
+  [[nodiscard]] std::optional<Turn> NextTurn(bool is_catching_up = false);
 
   // Whether a caller still waits for the current watch.
   [[nodiscard]] bool IsAwaited() const;
@@ -61,6 +61,7 @@ class MirrorSyncs {
   std::shared_ptr<Round> next_;     // It needs a new watch. Null if there is none.
   std::stop_source interrupt_;
   std::optional<Error> outage_;  // The latest one since the mirror last caught up.
+  bool may_end_watch_ = true;
   bool is_closed_ = false;
 };
 

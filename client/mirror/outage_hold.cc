@@ -29,17 +29,18 @@ void OutageHold::OnUpdate(const WatchUpdate& update, const WatchGap& gap, bool i
   if (update.as_of_ms != as_of_ || as_of_ == 0) stalled_for_ = {};
   as_of_ = update.as_of_ms;
 
-  // A further outage does not prolong a hold, or else a fault that comes and goes would freeze the
-  // mirror.
-  if (is_outage && (!is_holding || is_catching_up_)) {
+  // Each hold has a limit of its own. Otherwise a fault that comes and goes, or a watch that never
+  // catches up, would freeze the mirror.
+  if (!is_holding) hold_ends_at_ = now + kHoldFor;
+  if (is_outage) {
     until_ = now + kHoldFor;
     end_time_.reset();
   }
-  is_catching_up_ = is_outage && !update.caught_up && (!is_holding || is_catching_up_);
+  const bool has_outage_ended = !is_outage || update.caught_up;
 
   const UnixMillis reported = LatestTimeOf(update);
   if (reported == 0) return;
-  if (until_ && !end_time_ && !is_catching_up_) {
+  if (until_ && !end_time_ && has_outage_ended) {
     // The first response after an outage may still have a time from before it.
     const auto passed = static_cast<UnixMillis>(Milliseconds(now - cluster_time_at_));
     end_time_ = std::max(reported, cluster_time_ == 0 ? 0 : cluster_time_ + passed);
@@ -51,7 +52,7 @@ void OutageHold::OnUpdate(const WatchUpdate& update, const WatchGap& gap, bool i
 }
 
 std::optional<UnixMillis> OutageHold::AwaitedUpTo(Duration now) const {
-  if (!until_ || now >= *until_) return std::nullopt;
+  if (!until_ || now >= std::min(*until_, hold_ends_at_)) return std::nullopt;
   return end_time_ ? *end_time_ + kOutageMarginMs : std::numeric_limits<UnixMillis>::max();
 }
 

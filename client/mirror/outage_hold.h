@@ -27,13 +27,10 @@ class OutageHold {
   // The mirror waits for keys whose expiry time is not after the result. nullopt: for none.
   [[nodiscard]] std::optional<UnixMillis> AwaitedUpTo(Duration now) const;
 
-  // Stops waiting until the next outage.
-  void End() { until_.reset(); }
-
  private:
   Duration progress_;
-  std::optional<Duration> until_;
-  bool is_catching_up_ = false;         // An outage lasts until its watch has caught up.
+  std::optional<Duration> until_;       // When the wait after the latest outage ends.
+  Duration hold_ends_at_{};             // The limit of the present hold, or of one that begins now.
   std::optional<UnixMillis> end_time_;  // The cluster's time when the outage ended, once known.
 
   UnixMillis cluster_time_ = 0;  // The latest one that the watch has reported.

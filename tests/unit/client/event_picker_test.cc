@@ -73,6 +73,14 @@ TEST_F(EventPickerTest, ACounterThatGoesBackOrIsNoNumberNeedsARead) {
   EXPECT_EQ(Pick({{WatchEvent::Kind::kDeleted, kLog}}), "read");
 }
 
+TEST_F(EventPickerTest, AMergedCounterBelowThePositionNeedsARead) {
+  EXPECT_EQ(Pick({Counter("5")}), "wait");
+  position_ = 8;
+  WatchEvent merged = Counter("7");
+  merged.catching_up = true;
+  EXPECT_EQ(Pick({merged}), "read");
+}
+
 TEST_F(EventPickerTest, ARestartNeedsARead) {
   EXPECT_EQ(Pick({Counter("5")}), "wait");
   EXPECT_EQ(Pick({{WatchEvent::Kind::kRestart, kLog}, Counter("5")}), "read");

@@ -54,6 +54,15 @@ TEST_F(MirrorSyncsTest, LaterCallsLetTheWatchCatchUpAndShareTheNextOne) {
   EXPECT_FALSE(NeedsNewWatch());
 }
 
+TEST_F(MirrorSyncsTest, ACallDoesNotEndAWatchThatCatchesUpAfterAnOutage) {
+  const MirrorSyncs::Turn turn = syncs_.NextTurn(/*is_catching_up=*/true).value();
+  EXPECT_EQ(syncs_.Await(1ms).error().kind, ErrorKind::kTimedOut);
+  EXPECT_FALSE(turn.interrupt.stop_requested());
+  EXPECT_FALSE(syncs_.NextTurn(/*is_catching_up=*/true).value().needs_new_watch);
+  syncs_.OnCaughtUp();
+  EXPECT_TRUE(NeedsNewWatch());
+}
+
 TEST_F(MirrorSyncsTest, ACallWaitsThroughAnOutageAndEndsAtARefusal) {
   auto call = StartSync();
   EXPECT_TRUE(NeedsNewWatch());

@@ -57,7 +57,12 @@ TEST_F(OutageHoldTest, AnyKeyThatExpiresIsAwaitedUntilTheEndTimeIsKnown) {
   EXPECT_EQ(After({.broken = 4s}, {.as_of_ms = 14'000}), kAnyExpiry);
   EXPECT_EQ(After({.broken = 4s}, {.caught_up = true}, /*is_holding=*/true), kAnyExpiry);
   EXPECT_EQ(After({}, {.caught_up = true, .as_of_ms = 18'000}, /*is_holding=*/true), 19'000U);
-  EXPECT_TRUE(hold_.AwaitedUpTo(22s));
+}
+
+TEST_F(OutageHoldTest, AWatchThatDoesNotCatchUpDoesNotProlongAHold) {
+  EXPECT_TRUE(After({.broken = 4s}, {.as_of_ms = 14'000}));
+  EXPECT_TRUE(After({.broken = 4s}, {.as_of_ms = 18'000}, /*is_holding=*/true));
+  EXPECT_FALSE(hold_.AwaitedUpTo(19s));
 }
 
 TEST_F(OutageHoldTest, AWatchWhoseTimeStandsStillHasAnOutage) {
@@ -71,12 +76,6 @@ TEST_F(OutageHoldTest, AFurtherOutageDoesNotProlongAHold) {
   EXPECT_TRUE(After({.broken = 3s}, {.caught_up = true, .as_of_ms = 13'000}));
   EXPECT_TRUE(After({.broken = 3s}, {.caught_up = true, .as_of_ms = 16'000}, /*is_holding=*/true));
   EXPECT_FALSE(hold_.AwaitedUpTo(18s));
-}
-
-TEST_F(OutageHoldTest, AHoldCanBeEnded) {
-  EXPECT_TRUE(After({.broken = 3s}, {.caught_up = true, .as_of_ms = 13'000}));
-  hold_.End();
-  EXPECT_FALSE(After({.silent = 1s}, {.caught_up = true, .as_of_ms = 14'000}));
 }
 
 }  // namespace

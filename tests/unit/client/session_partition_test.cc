@@ -187,6 +187,17 @@ TEST_F(SessionPartitionTest, OnlyTheAnswerToItsRepetitionSettlesAClaim) {
   EXPECT_THAT(Next(), ElementsAre("touch a@2", "touch b@2", "touch c@3"));
 }
 
+TEST_F(SessionPartitionTest, AClaimedKeyIsNotAdoptedAfterARenewalThatIsForgotten) {
+  (void)Next(Write{"c", "1", /*is_claim=*/true});
+  Succeed(3);
+  (void)Next();
+  LoseAnswer({{"base", "9"}});
+  keys_.OnRead(std::nullopt);
+  keys_.OnRead(std::nullopt);
+  keys_.OnRead(Entry{"1", 7});
+  EXPECT_THAT(Next(), ElementsAre("touch a@2", "touch b@2", "touch c@3"));
+}
+
 TEST_F(SessionPartitionTest, ARefusedPutIsNotRepeatedAndDelaysNoRenewal) {
   (void)Next(Write{"c", "1"});
   keys_.OnError({.kind = ErrorKind::kRefused, .reason = Reason::kPermissionDenied}, now_);
