@@ -10,7 +10,8 @@
 namespace kvd::kvctl {
 
 // A counter comes before its events in key order, and looks like any other key with a tag. Each
-// such key therefore waits until the page has passed the place of its events.
+// such key therefore waits until the page has passed the place of its events. A key whose value is
+// known to be no number does not wait, so that large values do not stay in memory.
 Result<> ScanDeleter::DeletePage(const std::vector<const client::ScanEntry*>& entries) {
   std::vector<const client::ScanEntry*> waiting;  // Each key begins with the one before it.
   const auto delete_in_order = [this](const std::string& log, const client::ScanEntry& entry) {
@@ -22,7 +23,8 @@ Result<> ScanDeleter::DeletePage(const std::vector<const client::ScanEntry*>& en
       KVD_RETURN_IF_ERROR(delete_in_order(waiting.back()->key, *waiting.back()));
     }
     const auto event = ParseEventKey(entry->key);
-    if (!KeyTagOf(entry->key)) {
+    const bool may_be_counter = entry->value.empty() || ParseEventCounter(entry->value);
+    if (!KeyTagOf(entry->key) || (!event && !may_be_counter)) {
       KVD_RETURN_IF_ERROR(writer_.Delete(entry->key, StateOf(*entry)));
     } else if (event) {
       KVD_RETURN_IF_ERROR(delete_in_order(std::string(event->log), *entry));
