@@ -98,6 +98,15 @@ def a_transaction_that_is_not_written_takes_no_position(me: Player) -> None:
 
 
 @step()
+def the_conditions_of_any_append_item_test_the_counter_before_all_appends(me: Player) -> None:
+    for op, counter in ("batch", {"if_exists": False}), ("transact", {"if_value": "2"}):
+        items = [append("a"), append("b", **counter)]
+        expect_fields(me.ok(op, items=items), written=True)
+        expect_fields(me.ok(op, items=items), written=False, failed_key=LOG)
+    expect_log(me, ["a", "b", "a", "b"])
+
+
+@step()
 def events_have_the_order_in_which_their_transactions_have_written_a_key(me: Player) -> None:
     """Each function finds the name of the previous writer in the key, by a scan."""
     requests = {str(number): me.send("function", steps=[

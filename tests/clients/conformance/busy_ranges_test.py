@@ -63,6 +63,9 @@ def a_function_reserves_its_ranges_while_they_are_hot(stage: Stage) -> None:
         expect_equal(requests("keys", get("keys/k"), scan("keys/"), put("keys/out", "")),
                      ["read key", *plain, "reserve key range", *reserved[1:]])
 
+        expect_equal(requests("last", scan("last/", reverse=True, limit=1), put("last/out", "")),
+                     [*plain, *reserved, "release range token"])
+
         flooded = [each for each in requests("flooded") if not each.startswith("release")]
         expect_equal(flooded, [*plain, *reserved, "reserve range excluding token", *reserved[1:]])
 

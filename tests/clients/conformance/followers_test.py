@@ -183,3 +183,15 @@ def a_follower_takes_events_from_its_watch_and_reads_the_others(stage: Stage) ->
         me.ok("proceed", target=slow.id)
         await_position(slow, 20)
         me.cancel(slow).ok()
+
+
+@scenario(in_background=True)
+def a_follower_makes_progress_on_a_link_that_is_too_slow_for_its_first_page(stage: Stage) -> None:
+    address = start_mock(stage, "events")
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open([address], timeout_ms=400)
+        follower = me.send("follow", key="{slow}")
+        expect_followed(follower, [(1, "read"), (2, "read")])
+        me.cancel(follower).ok()

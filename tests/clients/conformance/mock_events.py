@@ -2,6 +2,7 @@
 
   growing, limited   a page has two events, and the counter is always three beyond the position
   long               has 20 events, and a page has one
+  slow               a page takes half a second, and one of more than 256 KiB never arrives
   unanswered         the first trim has an unknown outcome, and the others delete 2005 events
   refused            the first trim has an unknown outcome, and the others are refused
 
@@ -11,6 +12,7 @@ distinct reads.
 """
 
 import re
+import time
 from typing import Any, Iterator
 
 import grpc
@@ -41,6 +43,7 @@ def _script(log: bytes) -> tuple[list[list[Message]], int]:
         "text": ([state, [counter("text")]], 3),
         "lower": ([state, [counter(1)]], 0),
         "absent": ([[]], 0),
+        "slow": ([state], 2),
         "long": ([[counter(20)]], 20)}
     return scripts[_tag_of(log)]
 
@@ -56,6 +59,14 @@ class EventsNode(CurrentNode):
         if details.method.endswith("/Watch"):
             return grpc.unary_stream_rpc_method_handler(self._watch)
         return super().service(details)
+
+    def _ignores(self, method: str, request: Message, context: Any) -> bool:
+        if method != "ReadEvents" or _tag_of(request[1]) != "slow":
+            return False
+        if request.get(4, 1 << 20) > 256 << 10:
+            return True
+        time.sleep(0.5)
+        return False
 
     def _answer(self, method: str, data: bytes) -> Message | None:
         request = dict(fields(data))

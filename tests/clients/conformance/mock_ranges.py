@@ -3,6 +3,7 @@
 It logs the reads, scans and transactions of each folder of keys, and a get in a folder returns that
 log. The first commit in a folder fails on its range. In the folders "flooded", "denied" and "old"
 the second one does too. Reservations are contended in "busy", and refused in "denied" and "old".
+A reverse scan finds a key and stops there, so its stamp does not reach the start of the range.
 """
 
 from mock_node import SERVED, CurrentNode, Message, Refusal, fields, serve, status
@@ -37,6 +38,9 @@ class RangesNode(CurrentNode):
         if method == "Scan":
             start = _start_of(dict(fields(data)))
             self._log(_folder_of(start), scan=True)
+            if dict(fields(data)).get(10):
+                return {1: [{1: start + b"z", 2: "v", 3: 1}], 2: 1, 3: "z", 4: True,
+                        5: start + b"z"}
             return {2: 0, 5: start}  # The stamp is the start of the range.
         if method == "Read":
             return self._read(data)
