@@ -19,8 +19,8 @@ namespace kvd::node {
 }
 
 // Returns the errand by which a commit takes its turn if its client has not, or nullopt if it needs
-// none. Commits that write in a range which they check would otherwise all lock every partition at
-// once, and make each other yield again and again.
+// none. Commits that write in a range which they check would otherwise each wait for the intents of
+// all the others, and make each other yield again and again.
 [[nodiscard]] inline std::optional<Errand> TurnForCommit(const Command& command, Age age,
                                                          const KeyPlacement& placement) {
   if (command.reservation.stamp != 0) return std::nullopt;
@@ -28,10 +28,7 @@ namespace kvd::node {
     const auto is_written_in_range = [&](const KeyWrite& item) {
       return item.writes() && check.range.Contains(item.key);
     };
-    if (OnlyPartitionOf(check.range, placement) ||
-        std::ranges::none_of(command.mutation.writes, is_written_in_range)) {
-      continue;
-    }
+    if (std::ranges::none_of(command.mutation.writes, is_written_in_range)) continue;
     const std::string key = TurnKeyOf(check.range);
     Errand turn{placement.PartitionOf(key),
                 Hold{.age = age, .omit_values = true, .is_alone = true, .reserves = true}};

@@ -107,26 +107,28 @@ TEST_F(BusyRangeTest, CallersCommitInTheirOrderWithoutAConflictOrALapse) {
 }
 
 TEST_F(BusyRangeTest, CommitsWithoutATurnTakeOneAndSoRarelyMakeEachOtherYield) {
-  const RangeCheck before = Unchanged();
-  const Instant began = world_.now();
-  world_.HoldNetwork();
-  std::vector<CallId> calls;
-  for (uint32_t i = 0; i < 16; ++i) {
-    // Some fail before their check, and must end their turn too.
-    const KeyWrite write{.key = "r/" + std::to_string(i), .if_exists = i % 4 == 0};
-    calls.push_back(TransactIf({before}, {write}, std::nullopt, NodeId{i % 3 + 1}));
+  for (const std::string prefix : {"r/", "{t}"}) {
+    const RangeCheck before = Unchanged({.prefix = prefix});
+    const Instant began = world_.now();
+    world_.HoldNetwork();
+    std::vector<CallId> calls;
+    for (uint32_t i = 0; i < 16; ++i) {
+      // Some fail before their check, and must end their turn too.
+      const KeyWrite write{.key = prefix + std::to_string(i), .if_exists = i % 4 == 0};
+      calls.push_back(TransactIf({before}, {write}, std::nullopt, NodeId{i % 3 + 1}));
+    }
+    world_.ReleaseNetwork();
+    int written = 0;
+    for (const CallId call : calls) written += world_.InTime(call).starts_with("written") ? 1 : 0;
+    EXPECT_EQ(written, 1);
+    EXPECT_LT(world_.now() - began, 300ms);
   }
-  world_.ReleaseNetwork();
-  int written = 0;
-  for (const CallId call : calls) written += world_.InTime(call).starts_with("written") ? 1 : 0;
-  EXPECT_EQ(written, 1);
-  EXPECT_LT(world_.now() - began, 300ms);
   // Only an older commit that arrives later passes a turn.
   uint64_t yields = 0;
   for (const NodeId node : world_.nodes()) {
     yields += world_.at(node).CountsAt(world_.now()).transaction_yields;
   }
-  EXPECT_LE(yields, 3U);
+  EXPECT_LE(yields, 4U);
 }
 
 TEST_F(BusyRangeTest, ACallerWhoseCheckFailsKeepsItsTurn) {
