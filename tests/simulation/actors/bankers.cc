@@ -29,6 +29,16 @@ int64_t SumOf(const std::map<std::string, int64_t>& balances) {
   return sum;
 }
 
+// Whether a client that has reserved a range must commit, even if others never stop writing it.
+// Beside such writers an aged partition forgets so fast that it refuses every request id. A node
+// without peers knows of no distance, so its reservations lapse before a distant client is back.
+bool MustTurnsWin(const Surroundings& around) {
+  const Swarm& swarm = around.swarm;
+  const bool may_be_alone = swarm.nodes == 1 || swarm.operations.strikes();
+  return around.ledger.Permits(Feature::kReservedRanges) && !swarm.is_aged() &&
+         (swarm.distance == Duration::zero() || !may_be_alone);
+}
+
 }  // namespace
 
 Bankers::Bankers(const Surroundings& around, TransactionCalls::Machines& machines, uint64_t seed)
@@ -392,11 +402,7 @@ bool Bankers::Finish() {
     // Each of its rounds has one winner, and all others fail in turn. Far apart, that takes
     // minutes.
     if (random_.Below(3) == 0 && swarm.distance == Duration::zero()) CrowdOneRange();
-    // An aged partition forgets so fast beside endless writers that it refuses every request id.
-    if (swarm.reserves_ranges && !swarm.is_aged() &&
-        around_.ledger.Permits(Feature::kReservedRanges)) {
-      TakeTurnsAmongWriters();
-    }
+    if (swarm.reserves_ranges && MustTurnsWin(around_)) TakeTurnsAmongWriters();
     if (swarm.expiring_ppm != 0) LetAPassExpire();
     for (const bool is_replicated : {false, true}) {
       calls_.Persist([=, this](const Then& then) { snapshots_.ReadAll(is_replicated, then); });
