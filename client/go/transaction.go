@@ -79,8 +79,12 @@ func tooManyConflicts(last conflictError, runs int) error {
 	if last.isOfRange {
 		what = "in the range from"
 	}
-	message := fmt.Sprintf("the transaction ran %d times, and each time another write came first, "+
-		"last %s %s; not written; allow it more time", runs, what, quote(last.key))
+	often := fmt.Sprintf("%d times, and each time", runs)
+	if runs == 1 {
+		often = "once, and"
+	}
+	message := fmt.Sprintf("the transaction ran %s another write came first, "+
+		"last %s %s; not written; allow it more time", often, what, quote(last.key))
 	return &RefusedError{Reason: ReasonOverloaded, Message: message,
 		Metadata: map[string]string{"conflicts": strconv.Itoa(runs)}}
 }

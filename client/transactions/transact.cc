@@ -25,11 +25,12 @@ Duration PauseAfterConflict(int runs, Duration took) {
 }
 
 Error TooManyConflicts(const TransactAnswer& last, int runs) {
+  const std::string often = runs == 1 ? "once, and" : fmt::format("{} times, and each time", runs);
   return {.kind = ErrorKind::kRefused,
           .reason = Reason::kOverloaded,
-          .message = fmt::format("the transaction ran {} times, and each time another write came "
+          .message = fmt::format("the transaction ran {} another write came "
                                  "first, last {} {}; not written; allow it more time",
-                                 runs, last.range_failed ? "in the range from" : "of key",
+                                 often, last.range_failed ? "in the range from" : "of key",
                                  Quoted(last.failed_key)),
           .metadata = {{"conflicts", std::to_string(runs)}},
           .timed_out = true};

@@ -157,8 +157,9 @@ function backOff(runs: number, took: number): number {
 }
 
 function tooManyConflicts({ changed, isOfRange }: Conflict, runs: number): RefusedError {
+  const often = runs === 1 ? "once, and" : `${runs} times, and each time`;
   const message =
-    `the transaction ran ${runs} times, and each time another write came first, last ` +
+    `the transaction ran ${often} another write came first, last ` +
     `${isOfRange ? "in the range from" : "of key"} ${quote(changed)}; not written; ` +
     "allow it more time";
   return new RefusedError(message, "OVERLOADED", { conflicts: `${runs}` });

@@ -91,8 +91,9 @@ class PrefixDeletion:
             if runs == most_conflicts or now() + pause + 2 * took + LEAST_TIME >= deadline:
                 break
             await self._caller.closed.wait(pause)
+        often = "once, and" if runs == 1 else f"{runs} times, and each time"
         raise RefusedError(
-            f"the deletion of the prefix {quoted(self._prefix)} ran {runs} times, and each time "
+            f"the deletion of the prefix {quoted(self._prefix)} ran {often} "
             "another write came first; nothing is deleted; allow it more time, or leave out atomic",
             reason="OVERLOADED",
             metadata={"conflicts": str(runs)},

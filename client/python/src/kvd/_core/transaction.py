@@ -354,8 +354,9 @@ async def transact[T, Run: BaseTransaction](
         if ranges and reader.has_reserved(ranges):  # The other writer has not waited for its turn.
             reader.excludes_writers = True
         await caller.closed.wait(pause)
+    often = "once, and" if runs == 1 else f"{runs} times, and each time"
     raise RefusedError(
-        f"the transaction ran {runs} times, and each time another write came first, last of "
+        f"the transaction ran {often} another write came first, last of "
         f"{changed}; not written; allow it more time",
         reason="OVERLOADED",
         metadata={"conflicts": str(runs)},
