@@ -4,7 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
@@ -118,20 +123,83 @@ func (c *Client) deleteInPasses(ctx context.Context, prefix string, passes int) 
 	deleted int, _ error) {
 	for foundKeys := true; foundKeys && passes > 0; passes-- {
 		foundKeys = false
-		scan := &pb.ScanRequest{Prefix: []byte(prefix), Want: pb.ScanRequest_WANT_KEYS}
+		counters := heldCounters{}
+		scan := &pb.ScanRequest{Prefix: []byte(prefix), Want: pb.ScanRequest_WANT_HEADS}
 		for page, err := range c.pages(ctx, scan, noLimit) {
 			if err != nil {
 				return deleted, err
 			}
-			var keys []string
-			for _, entry := range page.GetEntries() {
-				keys, foundKeys = append(keys, string(entry.Key)), true
+			foundKeys = foundKeys || len(page.GetEntries()) > 0
+			count, err := c.DeleteMany(ctx, counters.holdBack(page))
+			if deleted += count; err != nil {
+				return deleted, err
 			}
-			count, err := c.DeleteMany(ctx, keys)
+			count, err = c.deleteUnchanged(ctx, counters.takeDue(page))
 			if deleted += count; err != nil {
 				return deleted, err
 			}
 		}
 	}
 	return deleted, nil
+}
+
+// deleteUnchanged concurrently deletes the keys that still have these versions.
+func (c *Client) deleteUnchanged(ctx context.Context, versions map[string]uint64) (
+	deleted int, _ error) {
+	var count atomic.Int64
+	err := forEach("delete", slices.Collect(maps.Keys(versions)), func(key string) error {
+		version, err := c.Delete(ctx, key, IfVersion(versions[key]))
+		if version != 0 {
+			count.Add(1)
+		}
+		if errors.Is(err, ErrConditionFailed) {
+			return nil
+		}
+		return err
+	})
+	return int(count.Load()), err
+}
+
+// heldCounters has the scanned versions of the keys of a pass that may be counters of event logs.
+// Between pages, these keys are prefixes of the last scanned key, so they are few.
+//
+// A log that loses its counter but keeps an event begins again at 1, and then refuses appends. So a
+// counter is deleted after its events, and only if no append has changed it since the scan.
+type heldCounters map[string]uint64
+
+const lastEventSuffix = "/99999999999999999999"
+
+var eventSuffix = regexp.MustCompile(`/[0-9]{20}$`)
+
+func mayBeCounter(key string) bool {
+	_, rest, _ := strings.Cut(key, "{")
+	return strings.Index(rest, "}") > 0 && !eventSuffix.MatchString(key)
+}
+
+// holdBack returns the keys of the page that can be deleted at once.
+func (h heldCounters) holdBack(page *pb.ScanResponse) (others []string) {
+	for _, entry := range page.GetEntries() {
+		if key := string(entry.Key); mayBeCounter(key) {
+			h[key] = entry.Version
+		} else {
+			others = append(others, key)
+		}
+	}
+	return others
+}
+
+// takeDue returns the held keys whose events cannot be in a later page.
+func (h heldCounters) takeDue(page *pb.ScanResponse) map[string]uint64 {
+	var lastKey string
+	if entries := page.GetEntries(); len(entries) > 0 {
+		lastKey = string(entries[len(entries)-1].Key)
+	}
+	due := map[string]uint64{}
+	for key, version := range h {
+		if len(page.GetNext()) == 0 || lastKey >= key+lastEventSuffix {
+			due[key] = version
+			delete(h, key)
+		}
+	}
+	return due
 }

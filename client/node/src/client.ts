@@ -1,7 +1,7 @@
 import { Acquisition } from "./acquire";
 import { needsLevel11, readKeys } from "./atomic-read";
 import { settle } from "./commit";
-import { PrefixDeletion } from "./delete-prefix";
+import { type Deletion, PrefixDeletion } from "./delete-prefix";
 import { Engine } from "./engine";
 import { OutcomeUnknownError } from "./errors";
 import type { EventsOptions, LogEvent, TrimOptions } from "./event-log";
@@ -136,7 +136,10 @@ export class Client {
       throw new RangeError("the prefix is empty, which would delete all keys; give 1 byte or more");
     }
     const call = { timeout: options.timeout, signal: options.signal };
-    const deleteKeys = (keys: Buffer[]) => this.deleteMany(keys, call);
+    const deleteOne = ({ key, ...condition }: Deletion) =>
+      this.delete(key, { ...call, ...condition });
+    const deleteKeys = async (deletions: Deletion[]) =>
+      (await eachOf(deletions, deleteOne)).filter(({ written }) => written).length;
     return new PrefixDeletion(this.#engine, bytes, call, deleteKeys).run(toAtomic(options));
   }
 
@@ -358,7 +361,7 @@ export class Client {
  * Works in slices, so that the timeout of a key does not run while it waits for its turn. It fails
  * only when no call is in flight any more, and prefers to report an unknown outcome.
  */
-async function eachOf<T>(keys: Buffer[], call: (key: Buffer) => Promise<T>): Promise<T[]> {
+async function eachOf<K, T>(keys: K[], call: (key: K) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   for (let at = 0; at < keys.length; at += operations.MAX_ITEMS) {
     const errors: unknown[] = [];

@@ -3,12 +3,12 @@
 import { between, now } from "./budget";
 import type { Engine } from "./engine";
 import { CANNOT_SERVE, KvdError, RefusedError, TimeoutError, quote } from "./errors";
-import type { RangeCheck, ScanRequest } from "./generated/kvd/v1/kv";
+import type { RangeCheck, ScanRequest, ScanResponse } from "./generated/kvd/v1/kv";
 import { MAX_ITEMS, atomic as transactionOf } from "./operations";
 import { MAX_PAGE_BYTES, MAX_PAGE_KEYS, Pager } from "./pager";
 import { MOST_STAMPS } from "./range-set";
 import { LEAST_TIME } from "./retry";
-import { WANT_KEYS, requestOf } from "./scan";
+import { WANT_HEADS, WANT_KEYS, requestOf } from "./scan";
 import type { CallOptions } from "./types";
 
 const MOST_CONFLICTS = 3;
@@ -18,12 +18,53 @@ const LONGEST_PAUSE = 500;
 /** These refusals would also stop single deletions, perhaps halfway. */
 const STOPS_PASSES = [...CANNOT_SERVE, "PERMISSION_DENIED", "UNAUTHENTICATED", "WRONG_CLUSTER"];
 
+const TAG = /^[^{]*\{[^}]+\}/;
+const EVENT_SUFFIX = /\/\d{20}$/;
+const LAST_EVENT_SUFFIX = Buffer.from("/" + "9".repeat(20));
+
+export interface Deletion {
+  key: Buffer;
+  ifVersion?: bigint;
+}
+
+function mayBeCounter(key: Buffer): boolean {
+  const name = key.toString("latin1");
+  return TAG.test(name) && !EVENT_SUFFIX.test(name);
+}
+
+/**
+ * Holds back the keys of a pass that may be counters of event logs.
+ *
+ * A log that loses its counter but keeps an event begins again at 1, and then refuses appends. So a
+ * counter is deleted after its events, and only if no append has changed it since the scan.
+ */
+class Counters {
+  /** Between pages, these keys are prefixes of the last scanned key, so they are few. */
+  #held: Deletion[] = [];
+
+  /** Returns what can be deleted at once, and the counters that can be deleted after that. */
+  split({ entries, next }: ScanResponse): { others: Deletion[]; due: Deletion[] } {
+    const [others, due, held]: [Deletion[], Deletion[], Deletion[]] = [[], [], []];
+    for (const { key, version } of entries) {
+      if (mayBeCounter(key)) this.#held.push({ key, ifVersion: version });
+      else others.push({ key });
+    }
+    const last = entries.at(-1)?.key;
+    const isPassed = (key: Buffer) =>
+      last !== undefined && last.compare(Buffer.concat([key, LAST_EVENT_SUFFIX])) >= 0;
+    for (const each of this.#held)
+      (next.length === 0 || isPassed(each.key) ? due : held).push(each);
+    this.#held = held;
+    return { others, due };
+  }
+}
+
 export class PrefixDeletion {
   constructor(
     private readonly engine: Engine,
     private readonly prefix: Buffer,
     private readonly call: CallOptions,
-    private readonly deleteKeys: (keys: Buffer[]) => Promise<number>,
+    private readonly deleteKeys: (deletions: Deletion[]) => Promise<number>,
   ) {}
 
   /** Returns the number of deleted keys. */
@@ -50,8 +91,9 @@ export class PrefixDeletion {
       const took = now() - began;
       const pause = between(0, Math.min(took * 2 ** Math.min(runs - 1, 3), LONGEST_PAUSE));
       if (runs === mostConflicts || pause + 2 * took + LEAST_TIME >= budget.left) {
+        const often = runs === 1 ? "once, and" : `${runs} times, and each time`;
         throw new RefusedError(
-          `the deletion of the prefix ${quote(this.prefix)} ran ${runs} times, and each time ` +
+          `the deletion of the prefix ${quote(this.prefix)} ran ${often} ` +
             "another write came first; nothing is deleted; allow it more time, or leave out atomic",
           "OVERLOADED",
           { conflicts: `${runs}` },
@@ -98,9 +140,12 @@ export class PrefixDeletion {
     try {
       for (let foundKeys = true; foundKeys && passes > 0; passes--) {
         foundKeys = false;
-        for await (const { entries } of this.#pager(Infinity).rest()) {
-          foundKeys ||= entries.length > 0;
-          deleted += await this.deleteKeys(entries.map(({ key }) => key));
+        const counters = new Counters();
+        for await (const page of this.#pager(Infinity, { want: WANT_HEADS }).rest()) {
+          foundKeys ||= page.entries.length > 0;
+          const { others, due } = counters.split(page);
+          deleted += await this.deleteKeys(others);
+          deleted += await this.deleteKeys(due);
         }
       }
     } catch (error) {
@@ -112,7 +157,7 @@ export class PrefixDeletion {
     return deleted;
   }
 
-  #pager(limit: number, changes: Partial<ScanRequest> = {}): Pager {
+  #pager(limit: number, changes: Partial<ScanRequest>): Pager {
     const request = { ...requestOf({ prefix: this.prefix }, WANT_KEYS), ...changes };
     return new Pager({ engine: this.engine, call: this.call, request, limit });
   }

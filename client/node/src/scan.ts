@@ -33,7 +33,7 @@ export interface Page {
   cursor: Buffer | undefined;
 }
 
-export const { WANT_COUNT, WANT_KEYS, WANT_VALUES } = ScanRequest_Want;
+export const { WANT_COUNT, WANT_HEADS, WANT_KEYS, WANT_VALUES } = ScanRequest_Want;
 
 const OPTIONS = [...RANGE, "reverse", "limit", "pageSize", "stale", "atomic", ...CALL];
 
