@@ -157,6 +157,25 @@ TEST_F(EventLogTest, ADecideWaitsForALockOnTheCounterWithoutTakingOne) {
   EXPECT_THAT(PositionsOf(call), ElementsAre(1));
 }
 
+TEST_F(EventLogTest, ADecideThatHasMetALockOnItsEventWaitsForItInsteadOfTryingAgain) {
+  // Only the lock in the log's partition lasts, so that the first attempt can be aborted elsewhere.
+  world_.SetFilter([home = world_.PartitionOfKey(log_)](World::Sent& sent) {
+    std::erase_if(sent.frame.forwards, [home](const Forward& forward) {
+      const auto* errand = std::get_if<Errand>(&forward.operation);
+      if (errand == nullptr) return false;
+      return std::holds_alternative<Ask>(errand->step) ||
+             (std::holds_alternative<partition::Finish>(errand->step) && errand->partition == home);
+    });
+    return true;
+  });
+  ExpectWritten(Transact({Set(b_, "v"), IfAbsent(EventKey(log_, 1))}));
+  const CallId call = Transact({Event("a"), Set(world_.KeyOf(kN3), "v")});
+  EXPECT_TRUE(IsWaiting(call));
+  EXPECT_EQ(Locks().waiters, 1U);
+  LoseNothing();
+  EXPECT_THAT(PositionsOf(call), ElementsAre(1));
+}
+
 TEST_F(EventLogTest, ADecideThatWaitsInVainFreesItsKeysAndOneWhoseOwnerDiesGoesOn) {
   for (const bool owner_dies : {false, true}) {
     Lose<partition::Finish, Ask>();
