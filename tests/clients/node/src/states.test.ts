@@ -114,9 +114,9 @@ function busyPrefix(commit: () => object) {
     seen.commits++;
     return commit();
   };
-  const deleteKeys = () => {
-    seen.passes++;
-    return Promise.resolve(1);
+  const deleteKeys = (deletions: unknown[]) => {
+    seen.passes += deletions.length; // Each pass finds the one key.
+    return Promise.resolve(deletions.length);
   };
   const deletion = (timeout: number) => {
     const engine = { run, budget: () => new Budget(timeout, []) };
