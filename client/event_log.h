@@ -88,7 +88,7 @@ class EventFeed;
 class EventFollower {
  public:
   // Sends no request yet.
-  EventFollower(const Client& client, std::string log, FollowOptions options = {});
+  EventFollower(const Client& client, const std::string& log, FollowOptions options = {});
 
   EventFollower(EventFollower&&) noexcept;
   EventFollower& operator=(EventFollower&&) noexcept;

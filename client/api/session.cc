@@ -282,7 +282,7 @@ Session::Session(std::unique_ptr<SessionKeeper> keeper) : keeper_(std::move(keep
 Session::Session(Session&&) noexcept = default;
 Session& Session::operator=(Session&&) noexcept = default;
 Session::~Session() {
-  if (IsForkedChild()) (void)keeper_.release();  // Its thread and its keys are the parent's.
+  LeakInForkedChild(keeper_);  // Its thread and its keys are the parent's.
 }
 
 Result<Session> Session::Open(const Client& client, SessionOptions options) {

@@ -41,8 +41,8 @@ Result<std::optional<Event>> EventIterator::Next() {
   return std::optional(std::move(page_[taken_++]));
 }
 
-EventFollower::EventFollower(const Client& client, std::string log, FollowOptions options)
-    : feed_(std::make_unique<EventFeed>(client.core_, std::move(log), options)) {}
+EventFollower::EventFollower(const Client& client, const std::string& log, FollowOptions options)
+    : feed_(std::make_unique<EventFeed>(client.core_, log, options)) {}
 EventFollower::EventFollower(EventFollower&&) noexcept = default;
 EventFollower& EventFollower::operator=(EventFollower&&) noexcept = default;
 EventFollower::~EventFollower() {

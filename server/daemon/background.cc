@@ -63,8 +63,7 @@ OrFailure<std::filesystem::path> FindStateFolder() {
     if (auto folder = std::filesystem::path(base) / below; IsOwnFolder(folder)) return folder;
   }
   std::error_code error;
-  const auto folder =
-      std::filesystem::temp_directory_path(error) / fmt::format("kvd-{}", geteuid());
+  auto folder = std::filesystem::temp_directory_path(error) / fmt::format("kvd-{}", geteuid());
   if (!error) mkdir(folder.c_str(), S_IRWXU);
   if (!error && std::filesystem::is_directory(std::filesystem::symlink_status(folder, error)) &&
       IsOwnFolder(folder)) {
@@ -135,7 +134,7 @@ Ended WelcomeOnFreePorts(const NodeCommandLine& line, const Service& service, pi
 // Closes inherited files, so that a caller that reads a pipe to EOF, like $(...), does not hang.
 void LeaveCallersFiles(int log, int serving) {
   const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-  dup2(nothing, STDIN_FILENO);
+  if (nothing >= 0) dup2(nothing, STDIN_FILENO);
   dup2(log, STDOUT_FILENO);
   dup2(log, STDERR_FILENO);
   const auto open_files = storage::ListFolder("/proc/self/fd");

@@ -116,7 +116,7 @@ void TryRing(std::string_view bytes) {
   RequireText(KeyPlace(*ring, "key", /*colour=*/false));
   RequireJson(KeyPlaceJson(*ring, "key"));
   RequireTop({.status = {}, .ring = *ring, .at = {}});
-  Examine({.status = {}, .ring = *ring});
+  Examine({.status = {}, .ring = ring});
 }
 
 // The same groups, beside a ring that knows nothing of them.
