@@ -124,8 +124,12 @@ class EventLogBench {
 
     const uint64_t tail = std::max<uint64_t>(plan_.records / 4, 1);
     const std::string only_tail = NewName();
-    Fill(log, tail, kValueBytes);
-    Fill(only_tail, tail, kValueBytes);
+    // The logs take turns, or else only the events of the second would still be in memory.
+    constexpr uint64_t kEventsPerTurn = 10 * kValuesPerAppend;
+    for (uint64_t done = 0; done < tail; done += kEventsPerTurn) {
+      Fill(log, std::min(kEventsPerTurn, tail - done), kValueBytes);
+      Fill(only_tail, std::min(kEventsPerTurn, tail - done), kValueBytes);
+    }
     findings_.ratios["long_log_catch_up_by_empty"] =
         Add("catching up",
             {CatchUp("long log", log, long_log_, tail), CatchUp("empty log", only_tail, 0, tail)})
