@@ -13,6 +13,9 @@
 namespace kvd::node {
 namespace {
 
+// How far the stamp of an age may be ahead of the cluster's time, in microseconds.
+constexpr uint64_t kLongestLead = 60'000'000;
+
 // Claims that others have to heed. Readers are kept apart, because they never meet one another.
 class Claims {
  public:
@@ -120,8 +123,12 @@ std::vector<PartitionId> LockTable::WithRecords() const {
   return homes;
 }
 
+// A node that has just started knows only its own clock. If that was far ahead, the stamps go back
+// to the cluster's time. Otherwise this node's requests would be the youngest for hours, and
+// starve.
 Age LockTable::NewAge() {
   const uint64_t microseconds = clocks_.Median().value_or(0) * 1000;
+  if (microseconds != 0 && last_stamp_ > microseconds + 2 * kLongestLead) last_stamp_ = 0;
   last_stamp_ = std::max(last_stamp_ + 1, microseconds);
   return {last_stamp_, context_.self.value * kMaxShards + context_.shard.index};
 }
@@ -135,9 +142,9 @@ void LockTable::GiveAge(Request& request) {
 
 // Ages pass through clients, so an absurd one must not move all later ones.
 void LockTable::Witness(const Age& age) {
-  constexpr uint64_t kLongestLeadMs = 60'000;
-  if (age.stamp / 1000 > clocks_.Of(context_.self).value_or(0) + kLongestLeadMs) return;
-  last_stamp_ = std::max(last_stamp_, age.stamp);
+  if (age.stamp > last_stamp_ && age.stamp <= clocks_.Median().value_or(0) * 1000 + kLongestLead) {
+    last_stamp_ = age.stamp;
+  }
 }
 
 bool LockTable::IsInTheWay(PartitionId partition, std::span<const KeyWrite> writes,

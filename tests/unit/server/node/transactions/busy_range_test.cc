@@ -42,7 +42,7 @@ class BusyRangeTest : public Ranging {
                        10s);
   }
   Age TurnOf(CallId call) {
-    EXPECT_EQ(world_.InTime(call), "values");
+    EXPECT_THAT(world_.InTime(call), StartsWith("values"));
     return std::get<Values>(world_.ResultOf(call)).reservation;
   }
   CallId CommitInTurn(Age turn, RangeCheck check, const std::string& key) {
@@ -164,6 +164,19 @@ TEST_F(BusyRangeTest, ExcludedWritersGoOnAfterAReleaseOrALapse) {
   const Duration waited = world_.Await(world_.Put(kN1, ra_, "put"));
   EXPECT_GT(waited, 200ms);
   EXPECT_LT(waited, 500ms);
+}
+
+TEST_F(BusyRangeTest, ANodeThatStartedWithAClockFarAheadDoesNotStayTheYoungest) {
+  world_.Kill(kN3);
+  world_.SetWallClock(kN3, 4h);
+  world_.HoldNetwork();
+  world_.Restart(kN3);
+  (void)AskForTurn("early/");
+  world_.ReleaseNetwork();
+  world_.Pass(5s);
+  const Age earlier = TurnOf(AskForTurn("r/"));
+  world_.Pass(1s);
+  EXPECT_LT(earlier, TurnOf(world_.Call(kN1, AtomicRead{.keys = {b_}, .reserves = true})));
 }
 
 class OldBusyRangeTest : public BusyRangeTest {
