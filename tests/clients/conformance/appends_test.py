@@ -99,8 +99,9 @@ def a_transaction_that_is_not_written_takes_no_position(me: Player) -> None:
 
 @step()
 def the_conditions_of_any_append_item_test_the_counter_before_all_appends(me: Player) -> None:
-    for op, counter in ("batch", {"if_exists": False}), ("transact", {"if_value": "2"}):
-        items = [append("a"), append("b", **counter)]
+    for op, second in (("batch", append("b", if_exists=False)),
+                       ("transact", append("b", if_value="2"))):
+        items = [append("a"), second]
         expect_fields(me.ok(op, items=items), written=True)
         expect_fields(me.ok(op, items=items), written=False, failed_key=LOG)
     expect_log(me, ["a", "b", "a", "b"])

@@ -8,10 +8,11 @@ import itertools
 
 from mock_node import SERVED, CurrentNode, Message, fields, serve
 
-_PAGES = [["no{}tag", "{t}busy", f"{{t}}busy/{1:020}", "{t}data", "{t}idle", "{t}idle-x"],
-          [],
-          [f"{{t}}idle/{1:020}"],
-          [f"{{t}}idle/{2:020}"]]
+_PAGES: list[list[str]] = [
+    ["no{}tag", "{t}busy", f"{{t}}busy/{1:020}", "{t}data", "{t}idle", "{t}idle-x"],
+    [],
+    [f"{{t}}idle/{1:020}"],
+    [f"{{t}}idle/{2:020}"]]
 _VERSIONS = {name: version for version, name in enumerate(itertools.chain(*_PAGES), 1)}
 _WANT_KEYS = 1
 
