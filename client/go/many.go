@@ -2,6 +2,7 @@ package kvd
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -43,6 +44,16 @@ func getEach(keys []string, get func(key string) (Entry, error)) (map[string]Ent
 		return nil, err
 	}
 	return entries, nil
+}
+
+// PutMany sets any number of keys, each by a write of its own. Its only options are expiry times.
+// After an error, some of the keys may be written.
+func (c *Client) PutMany(ctx context.Context, values map[string][]byte,
+	options ...WriteOption) error {
+	return forEach("put", slices.Collect(maps.Keys(values)), func(key string) error {
+		_, err := c.Put(ctx, key, values[key], options...)
+		return err
+	})
 }
 
 // DeleteMany deletes any number of keys, each by a write of its own, and returns how many existed.

@@ -111,6 +111,15 @@ export class Client {
     return this.#run(operations.put(key, value, options), options);
   }
 
+  /** Sets any number of keys. Not atomic: after an error, some may be written. */
+  async putMany(
+    entries: Iterable<readonly [Bytes, Bytes]>,
+    options: api.PutManyOptions = {},
+  ): Promise<void> {
+    checkOptions("putMany", options, [...CALL, "ttl"]);
+    await eachOf([...entries], ([key, value]) => this.put(key, value, options));
+  }
+
   async delete(key: Bytes, options: api.DeleteOptions = {}): Promise<api.WriteResult> {
     return this.#run(operations.remove(key, options), options);
   }

@@ -54,6 +54,7 @@ export interface TouchTerms extends Conditions, Pick<Expiry, "ttl" | "expiresAt"
 }
 
 export interface WriteOptions extends RepeatOptions, Conditions, Expiry {}
+export interface PutManyOptions extends CallOptions, Pick<Expiry, "ttl"> {}
 export interface DeleteOptions extends RepeatOptions, Conditions {}
 export interface TouchOptions extends RepeatOptions, TouchTerms {}
 
