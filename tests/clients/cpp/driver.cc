@@ -64,10 +64,34 @@ Result<Json> GetMany(const Client& client, const Json& request) {
   return ToJson(answers);
 }
 
+// Reduces the results of all keys to the one error that the other clients report for such a call.
+template <typename Answer>
+std::optional<client::Error> ErrorOfCall(const std::vector<Result<Answer>>& results) {
+  std::optional<client::Error> first;
+  for (const auto& result : results) {
+    if (result.ok()) continue;
+    if (result.error().kind == client::ErrorKind::kOutcomeUnknown) return result.error();
+    if (!first) first = result.error();
+  }
+  return first;
+}
+
+Result<Json> PutMany(const Client& client, const Json& request) {
+  std::vector<std::pair<std::string, std::string>> entries;
+  for (const Json& entry : request.at("entries")) {
+    entries.emplace_back(BytesOf(entry, "key"), BytesOf(entry, "value"));
+  }
+  client::PutManyOptions options{.timeout = TimeoutOf(request)};
+  if (request.contains("ttl_ms")) options.ttl = milliseconds(request["ttl_ms"].get<int64_t>());
+  if (auto error = ErrorOfCall(client.PutMany(entries, options))) return *std::move(error);
+  return Json::object();
+}
+
 Result<Json> DeleteMany(const Client& client, const Json& request) {
+  const auto answers = client.DeleteMany(KeysOf(request), {.timeout = TimeoutOf(request)});
+  if (auto error = ErrorOfCall(answers)) return *std::move(error);
   int deleted = 0;
-  for (const auto& answer : client.DeleteMany(KeysOf(request), {.timeout = TimeoutOf(request)})) {
-    if (!answer.ok()) return answer.error();
+  for (const auto& answer : answers) {
     if (answer->version) ++deleted;
   }
   return Json{{"deleted", deleted}};
@@ -247,6 +271,7 @@ Driver::Answer Driver::Execute(const Json& request) {
   if (op == "increments" && mode_ == Mode::kShared) return Increments(session->client, request);
   if (op == "increments") return Increments(session->pipeline, request);
   if (op == "get_many") return GetMany(session->client, request);
+  if (op == "put_many") return PutMany(session->client, request);
   if (op == "delete_many") return DeleteMany(session->client, request);
   if (op == "scan") {
     return Scan(client::ScanIterator(session->client, RangeOf(request), ScanOptionsOf(request),

@@ -65,6 +65,9 @@ def arguments(request: Json) -> Json:
             converted[name.removesuffix("_ms")] = given / 1000
         elif name == "keys":
             converted[name] = [base64.b64decode(key) for key in given]
+        elif name == "entries":
+            pairs = map(arguments, given)
+            converted["values"] = {pair["key"]: pair["value"] for pair in pairs}
         elif name == "items":
             converted[name] = [_ITEMS[item["action"]](**arguments(item)) for item in given]
         elif name == "ranges":
@@ -236,6 +239,7 @@ CALLS: dict[str, tuple[str, Callable[[Any], Json]]] = {
     "get": ("get_entry", entry),
     "get_many": ("get_entries", entries),
     "read": ("read", entries),
+    "put_many": ("put_many", lambda _: {}),
     "delete_many": ("delete_many", lambda count: {"deleted": count}),
     "delete_prefix": ("delete_prefix", lambda count: {"deleted": count}),
     "append": ("append", lambda position: {"position": str(position)}),

@@ -22,6 +22,7 @@ interface Request {
   key?: string;
   value?: string;
   keys: string[];
+  entries: Request[];
   items: Request[];
   steps: Request[];
   ranges: Request[];
@@ -418,6 +419,11 @@ const handlers: Record<string, Handler> = {
   read: async (client, r, call) => ({
     entries: (await client.read(r.keys.map(bytes), limits(r, call))).map(entry),
   }),
+  put_many: async (client, r, call) => {
+    const entries = r.entries.map(({ key, value }) => [bytes(key), bytes(value)] as const);
+    await client.putMany(entries, { ...limits(r, call), ttl: r.ttl_ms });
+    return {};
+  },
   delete_many: async (client, r, call) => ({
     deleted: await client.deleteMany(r.keys.map(bytes), limits(r, call)),
   }),

@@ -36,6 +36,7 @@ type request struct {
 	Amount               json.Number
 	Gated                bool
 	Keys                 [][]byte
+	Entries              []item
 	Items, Steps, Ranges []item
 	From, To, Count      []byte
 	Resume, Cursor       []byte
@@ -68,6 +69,14 @@ func (r request) keys() (keys []string) {
 		keys = append(keys, string(key))
 	}
 	return keys
+}
+
+func (r request) values() map[string][]byte {
+	values := map[string][]byte{}
+	for _, entry := range r.Entries {
+		values[string(entry.Key)] = entry.Value
+	}
+	return values
 }
 
 func (r request) items() (items []kvd.Item) {

@@ -38,6 +38,8 @@ func (c *call) serve() (object, error) {
 		return c.inOrder(client.GetMany(ctx, c.keys(), c.readOptions()...))
 	case "read":
 		return c.inOrder(client.Read(ctx, c.keys()))
+	case "put_many":
+		return object{}, client.PutMany(ctx, c.values(), c.options()...)
 	case "delete_many":
 		deleted, err := client.DeleteMany(ctx, c.keys())
 		return object{"deleted": deleted}, err
