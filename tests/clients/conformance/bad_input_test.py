@@ -9,6 +9,8 @@ from stage import Player, Stage, scenario, step
 def bad_arguments_are_refused_before_anything_is_sent(stage: Stage) -> None:
     many = [{"action": "delete", "key": str(number)} for number in range(1001)]
     calls: list[tuple[Json, str]] = [
+        ({"op": "put_many", "entries": [{"key": "k", "value": "v"}], "ttl_ms": 0},
+         "a TTL is 1 ms to 100 years"),
         ({"op": "put", "key": "k", "value": "v", "ttl_ms": 0}, "a TTL is 1 ms to 100 years"),
         ({"op": "touch", "key": "k", "ttl_ms": -5}, "a TTL is 1 ms to 100 years"),
         ({"op": "lock", "key": "k", "ttl_ms": 0, "wait_ms": 0}, "a TTL is 1 ms to 100 years"),
@@ -36,6 +38,22 @@ def bad_arguments_are_refused_before_anything_is_sent(stage: Stage) -> None:
         expect_equal(me.ok("read", keys=[])["entries"], [])
         large = me.send("put", key="k", value="v" * ((4 << 20) + 1))
         large.error("bad_input", "refused", says="no cluster takes more than")
+        expect_equal(relay.connections, 0)
+
+
+@scenario(without=("cpp", "cpp-shared"))  # C++ has a result for each key.
+def all_keys_of_a_call_are_checked_before_the_first_is_sent(stage: Stage) -> None:
+    keys = [*map(str, range(1001)), ""]  # The empty key is not in the first round.
+    calls: list[Json] = [
+        {"op": "put_many", "entries": [{"key": key, "value": "v"} for key in keys]},
+        {"op": "delete_many", "keys": keys}, {"op": "get_many", "keys": keys, "atomic": False}]
+
+    @stage.each
+    def _(me: Player) -> None:
+        relay = stage.relay(stage.nodes.endpoints()[0])
+        me.open([relay.address])
+        for call in calls:
+            me.send(**call).error("bad_input", says="the key is empty")
         expect_equal(relay.connections, 0)
 
 
@@ -78,6 +96,8 @@ def a_closed_client_is_refused(me: Player) -> None:
     me.ok("close")
     calls: list[Json] = [
         {"op": "get", "key": "k"}, {"op": "put", "key": "k", "value": "v"},
+        {"op": "put_many", "entries": [{"key": "k", "value": "v"}]},
+        {"op": "delete_many", "keys": ["k"]}, {"op": "get_many", "keys": ["k"], "atomic": False},
         {"op": "scan", "prefix": ""}, {"op": "watch", "prefix": ""}, {"op": "mirror", "prefix": ""},
         {"op": "lock", "key": "l", "ttl_ms": 1000, "wait_ms": 0},
         {"op": "append", "key": "{t}", "value": "v"}, {"op": "events", "key": "{t}"},

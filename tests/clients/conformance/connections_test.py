@@ -212,6 +212,7 @@ def a_call_without_permission_is_refused_and_not_retried(stage: Stage) -> None:
     calls: list[Json] = [
         {"op": "put", "key": "secret", "value": "v"}, {"op": "get", "key": "secret"},
         {"op": "delete_many", "keys": ["a", "b", "secret"]},  # In a pipeline.
+        {"op": "put_many", "entries": [{"key": key, "value": "v"} for key in ("a", "secret")]},
         {"op": "increments", "key": "secret", "times": 1},  # In C++, by the class Pipeline.
         {"op": "watch", "prefix": "secret"}, {"op": "append", "key": "secret{t}", "value": "v"},
         {"op": "follow", "key": "secret{t}"}]

@@ -146,7 +146,8 @@ def main() -> int:
     for topic in ("operations", "scans", "bad_input", "retries", "transactions", "watches", "locks",
                   "collections", "connections", "snapshots", "states", "ranges", "whole_changes",
                   "appends", "event_reads", "followers", "renewals", "busy_ranges", "sessions",
-                  "claims", "mirrors", "clusters", "members", "overload", "watch_gaps", "web"):
+                  "claims", "mirrors", "clusters", "members", "overload", "watch_gaps", "rounds",
+                  "prefixes", "web"):
         importlib.import_module(f"{topic}_test")
     names, scenarios = parse_arguments()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # A driver that hangs gets SIGABRT.

@@ -1,12 +1,13 @@
 """A mock of a node on which each prefix has the keys of _PAGES. See also mock_node.py.
 
 Their versions count from 1. The log "{t}busy" gets an append after the scan, so a condition on its
-counter fails. A get of the prefix returns its deletions in their order, with their conditions.
+counter fails. A get of the prefix returns its deletions in their order, with the condition of each
+key that may be a counter. A batch that fails adds only the key whose condition has failed.
 """
 
 import itertools
 
-from mock_node import SERVED, CurrentNode, Message, fields, serve
+from mock_node import SERVED, WRITTEN, CurrentNode, Deletion, Message, deletions_of, fields, serve
 
 _PAGES: list[list[str]] = [
     ["no{}tag", "{t}busy", f"{{t}}busy/{1:020}", "{t}data", "{t}idle", "{t}idle-x"],
@@ -36,19 +37,27 @@ class CountersNode(CurrentNode):
             return {1: True, 2: ",".join(self._logs.get(request[1].decode(), [])), 3: 1, 15: SERVED}
         if method == "Scan":
             return _page(request)
-        if method == "Delete":
-            return self._delete(request[1].decode(), request.get(4))
-        return super()._answer(method, data)
+        if method in ("Batch", "Delete"):
+            return self._delete(method, deletions_of(method, data))
+        answer = super()._answer(method, data)
+        return answer | {7: True} if answer and method == "GetRing" else answer  # It has key_tags.
 
-    def _delete(self, key: str, if_version: int | None) -> Message:
+    def _delete(self, method: str, deletions: list[Deletion]) -> Message:
+        for key, if_version in deletions:
+            if key.endswith(b"{t}busy") and if_version is not None:
+                self._log(key.decode(), if_version)
+                return {15: SERVED} | ({3: 100, 4: key} if method == "Batch" else {1: True, 4: 100})
+        for key, if_version in deletions:
+            self._log(key.decode(), if_version)
+        return WRITTEN[method]
+
+    def _log(self, key: str, if_version: int | None) -> None:
         name = next(each for each in _VERSIONS if key.endswith(each))
         log = self._logs.setdefault(key.removesuffix(name), [])
-        line = name if if_version is None else f"{name} if {if_version}"
+        may_be_counter = name.startswith("{t}") and "/" not in name
+        line = f"{name} if {if_version}" if may_be_counter else name
         if line not in log:  # A client repeats a request if this process is slow for a moment.
             log.append(line)
-        if name == "{t}busy" and if_version is not None:
-            return {1: True, 4: 100, 15: SERVED}
-        return {1: True, 2: 101, 3: True, 15: SERVED}
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterator, NamedTuple
 
 import grpc
 
@@ -42,6 +42,9 @@ BREAKS = [(grpc.StatusCode.INTERNAL, "Received RST_STREAM with error code 2"),
           (grpc.StatusCode.CANCELLED, "Received RST_STREAM with error code 8")]
 
 Message = dict[int, Any]
+
+WRITTEN: dict[str, Message] = {"Batch": {1: VERSION, 2: True, 15: SERVED},
+                               "Delete": {1: True, 2: VERSION, 3: True, 15: SERVED}}
 
 
 def varint(number: int) -> bytes:
@@ -70,6 +73,18 @@ def fields(data: bytes) -> Iterator[tuple[int, Any]]:
     while first := stream.read(1):
         tag, value = rest_of(first[0]), rest_of(stream.read(1)[0])
         yield tag >> 3, stream.read(value) if tag & 7 == 2 else value
+
+
+class Deletion(NamedTuple):
+    key: bytes
+    if_version: int | None
+
+
+def deletions_of(method: str, data: bytes) -> list[Deletion]:
+    """Of a request of the method Delete, or of a Batch whose items are all deletions."""
+    items = [item for number, item in fields(data) if number == 1] if method == "Batch" else [data]
+    return [Deletion(item[1], dict(fields(item[5])).get(6) if 5 in item else item.get(4))
+            for item in (dict(fields(each)) for each in items)]
 
 
 def status(code: int, reason: str, message: str, **metadata: str) -> Message:
@@ -153,14 +168,18 @@ class Node(grpc.GenericRpcHandler):
         context.send_initial_metadata([])
         for request in requests:
             for _, data in fields(request):
-                operation = dict(fields(data))
-                kind = max(operation)
-                method = IN_PIPELINE.get(kind, "")
-                if self._ignores(method, dict(fields(operation[kind])), context):
-                    continue
-                answer, refusal = self._answer_or_refusal(method, operation[kind])
-                result = {kind: answer} if answer else {2: refusal}
-                yield encode({1: {1: operation.get(1, 0)} | result})
+                if result := self._result(data, context):
+                    yield encode({1: result})
+
+    def _result(self, data: bytes, context: Any) -> Message | None:
+        """Of one operation of a pipeline. None if the node ignores it."""
+        operation = dict(fields(data))
+        kind = max(operation)
+        method = IN_PIPELINE.get(kind, "")
+        if self._ignores(method, dict(fields(operation[kind])), context):
+            return None
+        answer, refusal = self._answer_or_refusal(method, operation[kind])
+        return {1: operation.get(1, 0)} | ({kind: answer} if answer else {2: refusal})
 
 
 class CurrentNode(Node):
@@ -296,10 +315,10 @@ class UnstampedNode(Node):
     def _answer(self, method: str, data: bytes) -> Message | None:
         key = dict(fields(data)).get(1, b"")
         if method == "Scan" and key not in self._deleted:
-            return {1: {1: key}, 2: 1}
-        if method == "Delete":
-            self._deleted.add(key)
-            return {1: True, 2: 1, 3: True, 15: SERVED}
+            return {1: {1: key, 3: 1}, 2: 1}
+        if method in ("Batch", "Delete"):
+            self._deleted.update(each.key for each in deletions_of(method, data))
+            return WRITTEN[method]
         return super()._answer(method, data)
 
 

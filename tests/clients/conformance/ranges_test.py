@@ -1,11 +1,14 @@
 """A transaction commits only if the ranges that it has read are unchanged."""
 
+import itertools
+
+from connections_test import start_mock
 from driver import Json
-from expect import expect_each_once, expect_equal, expect_fields
+from expect import eventually, expect_each_once, expect_equal, expect_fields
 from operations_test import put
 from scans_test import keys_of
 from snapshots_test import pairs_of
-from stage import Player, step
+from stage import Player, Stage, scenario, step
 from transactions_test import runs_of
 
 
@@ -96,3 +99,29 @@ def a_function_beyond_the_limits_of_ranges_is_refused_and_writes_nothing(me: Pla
     expect_equal((me.value_of("out"), me.value_of("{t}0000")), (None, ""))
     me.ok("function", steps=[delete_prefix("{t}0")])
     expect_equal(keys_of(me.ok("scan", prefix="")), ["{t}1000"])
+
+
+@scenario(in_background=True)
+def a_transaction_with_a_range_check_may_be_silent_five_times_as_long(stage: Stage) -> None:
+    address = start_mock(stage, "slow_commits")
+
+    @stage.each
+    def _(me: Player) -> None:
+        numbers = itertools.count()
+
+        def attempts(op: str, field: str, *check: Json) -> int:
+            """Of a commit that takes 0.9 s, by a new client that knows the node as fast."""
+            client = str(next(numbers))
+            me.open([address], client=client)
+            for _ in range(8):
+                me.ok("transact", client=client, items=[put("fast", "")])
+            me.ok(op, client=client, **{field: [put(f"{client}/slow", ""), *check]})
+            return int(me.ok("get", client=client, key=f"{client}/slow")["value"])
+
+        # A busy machine can add an attempt, or raise the usual response time and so save one.
+        eventually("a commit without a range check is repeated",
+                   lambda: attempts("transact", "items") > 1)
+        eventually("a commit that requires an empty range takes one attempt",
+                   lambda: attempts("transact", "items", {"action": "empty", "prefix": "r/"}) == 1)
+        eventually("the commit of a function that has scanned takes one attempt",
+                   lambda: attempts("function", "steps", scan("r/")) == 1)

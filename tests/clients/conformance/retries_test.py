@@ -154,6 +154,11 @@ def a_write_that_failed_for_certain_does_not_come_after_the_outage(stage: Stage)
         puts = {f"{client}/{ms}": me.send("put", client, key=f"{client}/{ms}", value="v",
                                           timeout_ms=ms)
                 for client in ("main", "new") for ms in (5, 50, 200, 400)}
+        for key in list(puts):
+            client, _, ms = key.partition("/")
+            entries = [{"key": f"{key}/{name}", "value": "v"} for name in "ab"]
+            many = me.send("put_many", client, entries=entries, timeout_ms=int(ms))
+            puts |= {entry["key"]: many for entry in entries}
         errors = {key: put.error("unknown", "timed_out", "unreachable")
                   for key, put in puts.items()}
         relay.flows.set()

@@ -3,7 +3,6 @@
 import itertools
 from typing import Any
 
-from appends_test import event_key
 from connections_test import start_mock
 from driver import Json, Request
 from expect import PATIENCE, eventually, expect, expect_equal, expect_fields
@@ -151,41 +150,6 @@ def a_cluster_at_level_10_serves_every_default_and_refuses_what_it_cannot_promis
         me.ok("transact", items=[put("m/a", "1"), put("m/b", "1")])
         await_mirrored(me, {"m/a": "1", "m/b": "1"})
         expect_fields(me.ok("delete_prefix", prefix="k/"), deleted=5)
-
-
-@scenario()
-def the_deletion_of_a_prefix_goes_on_in_passes_if_its_transaction_times_out(stage: Stage) -> None:
-    address = start_mock(stage, "unstamped")
-
-    @stage.each
-    def _(me: Player) -> None:
-        for client in "main", "strict":
-            me.open([address], client=client, timeout_ms=5000)
-        strict = me.send("delete_prefix", client="strict", prefix="a", atomic=True)
-        expect_fields(me.ok("delete_prefix", prefix="b"), deleted=1)
-        strict.error("timed_out")
-
-
-@scenario()
-def a_pass_over_a_prefix_deletes_a_counter_after_its_events_and_only_unchanged(
-        stage: Stage) -> None:
-    address = start_mock(stage, "counters")
-
-    @stage.each
-    def _(me: Player) -> None:
-        me.open([address])
-        answer = me.ok("delete_prefix", prefix="k/", atomic=False)
-        log = me.ok("get", key="k/")["value"].split(",")
-        rounds = [["no{}tag", event_key(1, "{t}busy")],
-                  ["{t}busy if 2", "{t}data if 4"],
-                  [event_key(1, "{t}idle")],
-                  ["{t}idle-x if 6"],
-                  [event_key(2, "{t}idle")],
-                  ["{t}idle if 5"]]
-        rest = iter(log)  # The deletions of a round are concurrent, so they come in any order.
-        expect_equal([sorted(itertools.islice(rest, len(each))) for each in rounds], rounds)
-        expect_equal(list(rest), [])
-        expect_fields(answer, deleted=7)
 
 
 # The remaining scenarios are played against a ScanningNode, whose folders are in mock_node.py.
