@@ -12,6 +12,7 @@ from ranges_workload import steps_of
 UNKNOWN, REFUSED = {"kind": "unknown"}, {"kind": "refused"}
 WRITTEN, NOT_WRITTEN = {"written": True}, {"written": False}
 BANK = ["0/from", "0/to", "0/count"]
+PUT_ANSWERS: list[Json] = [{}, UNKNOWN]  # Of a put_many.
 
 
 def call(op: str, begin: int, answer: Json, **fields: Any) -> Call:
@@ -143,6 +144,91 @@ class RegistersTest(WorkloadTest):
     def test_many_unknown_puts_do_not_hide_a_fault(self) -> None:
         unknown = [put(time, f"u{time}", UNKNOWN) for time in range(200)]
         self.expect("not linearizable", [*unknown, put(300, "a"), get(310, "")], {"k": "a"})
+
+
+def put_many(begin: int, value: str, answer: Json, names: str = "ab") -> Call:
+    return call("put_many", begin, answer,
+                entries=[{"key": f"0/{name}", "value": value} for name in names])
+
+
+def get_many(begin: int, *values: str, version: int = 7) -> Call:
+    entries = [{"found": bool(value), "value": value, "version": version} for value in values]
+    return call("get_many", begin, {"entries": entries}, keys=["0/a", "0/b"])
+
+
+def deletions(begin: int, answer: Json) -> list[Call]:
+    return [call("delete_many", begin, answer, keys=["0/a", "0/b"]),
+            call("delete_prefix", begin, answer, prefix="0/")]
+
+
+def pair(*values: str) -> Json:
+    return {key: value for key, value in zip(("0/a", "0/b"), values) if value}
+
+
+class BulkTest(WorkloadTest):
+    workload = "bulk"
+
+    def test_the_keys_of_a_call_have_no_common_moment(self) -> None:
+        self.expect("", [put_many(0, "x", {}), get_many(2, "", "x")], pair("x", "x"))
+        self.expect("", [put_many(0, "x", {}), put_many(2, "y", {})], pair("y", "x"))
+
+    def test_an_answered_call_loses_no_key(self) -> None:
+        self.expect("not linearizable", [put_many(0, "x", {})], pair("x", ""))
+        self.expect("not linearizable", [put_many(0, "x", {}), get_many(10, "x", "")],
+                    pair("x", "x"))
+        for deletion in deletions(10, {"deleted": 2}):
+            self.expect("", [put_many(0, "x", {}), deletion], {})
+            self.expect("not linearizable", [put_many(0, "x", {}), deletion], pair("", "x"))
+
+    def test_a_put_is_applied_at_most_once(self) -> None:
+        for answer in PUT_ANSWERS:
+            self.expect("applied twice", [put_many(0, "x", answer, "a"),
+                                          get_many(2, "x", "", version=6)], pair("x", ""))
+        calls = [put_many(0, "x", UNKNOWN), get_many(10, "x", "x"), put_many(20, "y", {})]
+        self.expect("", calls, pair("y", "y"))
+        self.expect("not linearizable", calls, pair("y", "x"))
+
+    def test_a_deletion_is_applied_at_most_once(self) -> None:
+        for deletion in deletions(10, UNKNOWN):
+            calls = [put_many(0, "x", {}), deletion, put_many(30, "y", {})]
+            self.expect("", calls, pair("y", ""))
+            self.expect("not linearizable", [*calls, get_many(20, "", "")], pair("y", ""))
+
+    def test_after_an_error_some_keys_are_written_and_only_unknown_ones_come_late(self) -> None:
+        for kind, error in ("", UNKNOWN), ("not linearizable", REFUSED):
+            self.expect("", [put_many(0, "x", error)], pair("x", ""))
+            self.expect(kind, [put_many(0, "x", error), put_many(10, "y", {})], pair("x", "y"))
+
+
+class BulkReceiptsTest(WorkloadTest):
+    workload = "bulk_receipts"
+
+    def test_an_answered_call_loses_no_key(self) -> None:
+        put_both, failed_read = put_many(0, "x", {}), call("get_many", 20, REFUSED, keys=["0/a"])
+        self.expect("", [put_both, get_many(10, "x", "x")], pair("x", "x"))
+        self.expect("lost write", [put_both, get_many(10, "x", "")], pair("x", "x"))
+        self.expect("lost write", [put_both, failed_read], pair("x", ""))
+        self.expect("lost write", [put_many(0, "x", UNKNOWN), get_many(10, "x", "")], {})
+        for deletion in deletions(10, {"deleted": 2}):
+            self.expect("", [put_both, deletion, get_many(20, "", "")], {})
+            self.expect("lost write", [put_both, deletion, failed_read], pair("", "x"))
+
+    def test_a_put_is_applied_at_most_once(self) -> None:
+        for answer in PUT_ANSWERS:
+            calls = [put_many(0, "x", answer), get_many(10, "x", "x", version=6)]
+            self.expect("applied twice", calls, pair("x", "x"))
+
+    def test_a_deletion_that_is_repeated_under_a_new_id_counts_too_few(self) -> None:
+        for deletion in deletions(10, {"deleted": 1}):
+            self.expect("wrong count", [put_many(0, "x", {}), deletion, get_many(20, "", "")], {})
+
+    def test_after_an_error_some_keys_are_written_and_only_unknown_ones_come_late(self) -> None:
+        for kind, error in ("", UNKNOWN), ("late write", REFUSED):
+            calls = [put_many(0, "x", error), get_many(10, "x", "")]
+            self.expect("", calls, pair("x", ""))
+            self.expect(kind, calls, pair("x", "x"))
+            for deletion in deletions(10, error):
+                self.expect(kind, [put_many(0, "x", {}), deletion, get_many(20, "x", "")], {})
 
 
 class CountersTest(WorkloadTest):

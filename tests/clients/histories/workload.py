@@ -49,7 +49,8 @@ class Caller(Protocol):
         """Within this block, calls use a new client, which is closed at its end."""
 
 
-WRITES = ("put", "delete", "increment", "batch", "transact", "transfer", "function", "append")
+WRITES = ("put", "delete", "increment", "batch", "transact", "transfer", "function", "append",
+          "put_many", "delete_many", "delete_prefix")
 
 
 class Workload(NamedTuple):
