@@ -318,6 +318,17 @@ class OneNodeTest(ClusterCase):
     def test_a_flush_whose_client_has_left_a_pipeline_spares_newer_writes(self):
         self.leave_a_flush(b"PING\r\n" * 9000)
 
+    def test_a_flush_deletes_a_key_with_a_tag_that_keeps_changing(self):
+        client, writer = self.connect(), self.connect()
+        with ThreadPoolExecutor(1) as pool:
+            for _ in range(5):
+                self.assertEqual(client("mset", "{queue}:id", 10**9, "{queue}:jobs", "old"), "OK")
+                flushed = pool.submit(client, "flushall")
+                while not flushed.done():
+                    writer("incr", "{queue}:id")
+                self.assertEqual([flushed.result(), client("exists", "{queue}:jobs")], ["OK", 0])
+                self.assertLess(int(client("get", "{queue}:id") or 0), 10**9)
+
     def test_a_client_that_has_only_ended_its_writing_gets_all_replies(self):
         client = self.connect()
         client.socket.sendall(encode("dbsize") + b"PING\r\n" * 9000 + encode("quit"))
@@ -474,6 +485,28 @@ class StrictClusterTest(ClusterCase):
 
     def setUp(self):
         await_that("all nodes are ready", self.cluster.is_ready)
+
+    def test_pipelines_that_share_transactions_apply_each_write_once_and_in_order(self):
+        """The connections of n1 share rounds, and those of the other nodes cause conflicts."""
+        def count(number, client):
+            counted = []
+            for turn in range(10):
+                keys = [f"shared:{(number * 97 + turn * 31 + i * 7) % 1500}" for i in range(8)]
+                replies = client.pipeline(*[("hincrby", key, "n", 1) for key in keys * 2])
+                for key, first, second in zip(keys, replies, replies[8:]):
+                    applied = [reply for reply in (first, second) if not isinstance(reply, Error)]
+                    self.assertEqual(applied, sorted(applied))
+                    counted += [(key, reply) for reply in applied]
+            return counted
+
+        clients = [self.connect(node) for node in ["n1"] * 22 + ["n2", "n3"]]
+        with ThreadPoolExecutor(len(clients)) as pool:
+            counted = sorted(itertools.chain(*pool.map(count, range(len(clients)), clients)))
+        self.assertTrue(counted)
+        keys = sorted({key for key, _ in counted})
+        totals = clients[0].pipeline(*[("hget", key, "n") for key in keys])
+        self.assertEqual(counted, [(key, n + 1) for key, total in zip(keys, totals)
+                                   for n in range(int(total))])
 
     def test_a_hundred_callers_on_one_key_all_succeed(self):
         clients = [self.connect(self.NODES[i % 3]) for i in range(100)]

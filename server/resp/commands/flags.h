@@ -35,6 +35,7 @@ enum Flag : Flags {
   kNeedsItsKeys = 1U << 23U,     // It stops waiting when one of its keys is deleted.
   kOfSentinel = 1U << 24U,       // The port at sentinel_listen has it too.
   kStoresArguments = 1U << 25U,  // It may store the words after its key as elements.
+  kPops = 1U << 26U,  // It takes an element out of a queue. Commands with kBlocks may do so too.
 };
 inline constexpr Flags kOverwrites = kWrites;
 inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;

@@ -86,11 +86,10 @@ void Round::MakeFirm() {
 }
 
 // Another node's large write may take longer than kRetryTimeout, so this round's time begins anew.
-// A shared round ends instead, or clients that write other keys would wait too.
 bool Round::WaitForLargeWrite(Duration pause) {
   constexpr Duration kLongestWait = std::chrono::minutes(2);
   const Instant now = backend_.Now();
-  if (plan_.is_shared || now >= began_ + kLongestWait) return false;
+  if (now >= began_ + kLongestWait) return false;
   has_met_large_write_ = true;
   give_up_at_ = now + kRetryTimeout + extra_time_;
   return TryAgainAfter(pause);
@@ -119,6 +118,7 @@ void Round::OnConflict(std::string_view key) {
   context_.recent.Distrust(key);
   if (attempt_->is_speculative && TryAgainAfter(Duration::zero())) return;
   ++context_.counts.conflicts;
+  if (plan_.is_shared) return Dissolve();
   report_.is_contended = true;
   // A large write has outlasted an ordinary reservation, so any steady writer would starve it.
   if (extra_time_ > Duration::zero() && reservation_.is_held()) MakeFirm();
@@ -136,6 +136,13 @@ void Round::OnRangeConflict() {
   ++plan_.tasks.front()->range_conflicts;
   staging_.Discard();
   reservation_.Release();
+  End();
+}
+
+// Nothing was written, so each session runs its tasks again in a round of their own.
+void Round::Dissolve() {
+  KVD_CHECK(plan_.is_shared && !reservation_.is_wanted(), "a shared round reserves no keys");
+  report_.is_dissolved = true;
   End();
 }
 
@@ -204,6 +211,7 @@ void Round::OnRefused(const Refusal& refusal) {
                       (!refusal.metadata.contains(node::kBusy) ||
                        refusal.metadata.contains(node::kQueue) || has_met_large_write_);
   if (passes) {
+    if (plan_.is_shared) return Dissolve();
     const Duration pause = *refusal.retry_after;
     const bool is_shut_out = refusal.metadata.contains(node::kLargeWrite);
     if (is_shut_out ? WaitForLargeWrite(pause) : TryAgainAfter(pause)) return;

@@ -4,8 +4,8 @@
 //
 // When it has ended, a task has its reply, must park, or has not taken effect and is to be run
 // again: because the round was large enough, has found a key that another round uses, or was
-// refused for what may be another task's fault, or because a range that the task has listed has
-// changed.
+// refused for what may be another task's fault, because a shared round was dissolved, or because a
+// range that the task has listed has changed.
 //
 // Pure. Threading: confined to the port's thread. It keeps itself alive until it has ended.
 #pragma once
@@ -81,7 +81,9 @@ class Round : public std::enable_shared_from_this<Round> {
   struct Report {
     bool is_contended = false;  // Other writers wanted its keys, so the next round should reserve.
     bool is_refused = false;
-    bool is_delayed = false;                     // A commit had to be repeated.
+    bool is_dissolved =
+        false;                // It was shared, and has ended without replies or a lasting refusal.
+    bool is_delayed = false;  // A commit had to be repeated.
     std::vector<std::string_view> unswept = {};  // The keys that it has left with trimmed pages.
   };
 
@@ -91,8 +93,10 @@ class Round : public std::enable_shared_from_this<Round> {
 
     std::vector<Task*> tasks;
     std::span<Waiters::Line> lines = {};
-    bool is_hot = false;     // The first read reserves already.
-    bool is_shared = false;  // Its tasks are unrelated, so a refusal is the reply of none.
+    bool is_hot = false;  // The first read reserves already.
+    // Its tasks are unrelated, so none may fail or wait for the sake of another. Where another
+    // round would refuse, retry, reserve or run only some of them, this one ends without replies.
+    bool is_shared = false;
     // Gets further keys. Returns false if another round of this node uses one of them.
     absl::AnyInvocable<bool(std::span<const std::string_view>)> on_found = nullptr;
     absl::AnyInvocable<void(const Report&)> ended;
@@ -123,6 +127,7 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] Refusal TimedOut(std::string_view why) const;
   void OnConflict(std::string_view key);
   void OnRangeConflict();
+  void Dissolve();
   [[nodiscard]] bool MayGoOn();
   [[nodiscard]] bool Hold(uint64_t bytes);
   void OnMemoryGranted();

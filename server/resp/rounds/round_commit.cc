@@ -157,6 +157,7 @@ uint64_t Round::KeepKeys(std::string_view first_key) {
 void Round::SendOrStage(std::vector<node::KeyWrite> items) {
   const auto plan = staging_.Plan(items, attempt_->trees);
   if (std::holds_alternative<Staging::Fits>(plan)) return Send(std::move(items));
+  if (plan_.is_shared) return Dissolve();
   AllowTimeFor(std::get<Staging::NeedsDrafts>(plan).page_bytes);
   MakeFirm();
   staging_.Run(attempt_->access_revision, Await(RoundPhase::kStaging, &Round::OnStaged));

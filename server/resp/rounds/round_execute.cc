@@ -146,7 +146,7 @@ void Round::RunPass() {
   attempt_->pass.reset();
   const auto tasks = std::span(plan_.tasks).first(std::min(plan_.tasks.size(), most_tasks_));
   const Pass::Input input{tasks, plan_.lines, *attempt_->around, TimeOnPortFor(plan_, context_)};
-  if (is_slow_) return Offload(input);
+  if (is_slow_) return plan_.is_shared ? Dissolve() : Offload(input);
   table_.GuessFrom(attempt_->may_speculate ? &context_.recent : nullptr);
   attempt_->pass = Pass::Run(table_, input);
   const std::vector<std::string_view> guessed = table_.GuessFrom(nullptr);
@@ -275,6 +275,8 @@ bool Round::DropAbandoned() {
 void Round::Conclude() {
   KVD_CHECK(attempt_->pass && reader_.is_done() && !table_.lacks_pages(),
             "a pass counts only if all that it used was read");
+  // The work of one connection must not split the pipeline of another into two transactions.
+  if (plan_.is_shared && attempt_->pass->tasks_run < plan_.tasks.size()) return Dissolve();
   if (WaitForUnreadReplies()) return;  // Pages of the cache have passed no other check.
   if (DropAbandoned()) return RunPass();
   for (const auto& [key, slot] : table_.slots()) {

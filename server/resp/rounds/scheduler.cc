@@ -33,9 +33,9 @@ void Scheduler::Run(Group group) {
     const size_t keys = group.bulk_keys = GroupCommit::CountKeys(group.tasks);
     waiting_.push_back(std::move(group));
     if (keys == 0) return DispatchSoon();
-    const Instant now = context_.backend.Now();
-    group_commit_.OnArrived(keys, context_.backend.cluster().partitions, now);
-    if (!group_commit_.MustWait(now)) DispatchSoon();
+    group_commit_.OnArrived(keys, context_.backend.cluster().partitions);
+    const bool waits = group_commit_.MustWait(context_.backend.Now()) && MayShare(waiting_.back());
+    if (!waits) DispatchSoon();
     return;
   }
   auto ended = [ended = std::move(group.ended)](const Round::Report&) mutable { ended(); };
@@ -56,6 +56,16 @@ bool Scheduler::NeedsTurn(const Group& group) const {
     return in_use_.contains(std::string(key));
   };
   return !is_lone_put || (!in_use_.empty() && std::ranges::any_of(first.keys, is_in_use));
+}
+
+// A key that other nodes want would fail a shared round, and a key's waiters would pop in it.
+bool Scheduler::MayShare(const Group& group) const {
+  const auto is_wanted_by_others = [this](std::string_view key) {
+    return waiters_.IsAwaited(key) || (!hot_.empty() && hot_.contains(Hash64(key)));
+  };
+  return group.bulk_keys > 0 && std::ranges::none_of(group.tasks, [&](const Task* task) {
+           return std::ranges::any_of(task->keys, is_wanted_by_others);
+         });
 }
 
 void Scheduler::Wake(const std::string& key) {
@@ -87,16 +97,24 @@ void Scheduler::DispatchSoon() {
   context_.backend.After(Duration::zero(), [this] { Dispatch(); });
 }
 
+void Scheduler::DispatchAfter(Duration pause) {
+  context_.backend.After(pause, [this] {
+    if (!waiting_.empty()) DispatchSoon();
+  });
+}
+
 std::deque<Scheduler::Batch> Scheduler::TakeBatches() {
   const Instant now = context_.backend.Now();
+  const bool is_sharing = group_commit_.IsOn(now);
+  const bool must_wait = group_commit_.MustWait(now);
   std::deque<Batch> batches;
   Batch* shared = nullptr;
   Takers takers;
   for (Group& group : std::exchange(waiting_, {})) {
     const std::vector<std::string_view> keys = KeysOf(group);
-    const bool shares = group.bulk_keys > 0 && group_commit_.IsOn(now);
+    const bool shares = is_sharing && MayShare(group);
     std::optional<Batch*> batch;
-    if (!shares || !group_commit_.MustWait(now)) batch = FindBatch(group, keys, takers);
+    if (!shares || !must_wait) batch = FindBatch(group, shares, keys, takers);
     if (batch == nullptr && shares) {
       if (shared == nullptr || !shared->HasRoomFor(keys.size())) {
         shared = &batches.emplace_back(Batch{.is_shared = true});
@@ -119,7 +137,8 @@ void Scheduler::Dispatch() {
     if (batch.groups.empty()) continue;
     Running& round = *rounds.emplace_back(std::make_unique<Running>());
     round.groups = std::move(batch.groups);
-    if (batch.is_shared) round.shared_since = context_.backend.Now();
+    round.began = context_.backend.Now();
+    round.is_shared = batch.is_shared;
     for (const Group& group : round.groups) {
       group_commit_.OnBegun(group.bulk_keys);
       for (const std::string_view key : KeysOf(group)) Occupy(key, round);
@@ -128,7 +147,7 @@ void Scheduler::Dispatch() {
   for (auto& round : rounds) Start(std::move(round));
 }
 
-std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
+std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group, bool shares,
                                                       std::span<const std::string_view> keys,
                                                       Takers& takers) const {
   std::vector<Batch*> linked;
@@ -141,6 +160,8 @@ std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
     if (batch == nullptr || RunsAlone(group) || RunsAlone(batch->groups.front()))
       return std::nullopt;
     if (std::ranges::find(linked, batch) != linked.end()) continue;
+    if (batch->is_shared && !shares) return std::nullopt;
+    if (!linked.empty() && linked.front()->is_shared != batch->is_shared) return std::nullopt;
     linked.push_back(batch);
     all_keys += batch->keys;
     if (all_keys > node::kMaxItems) return std::nullopt;
@@ -152,7 +173,6 @@ std::optional<Scheduler::Batch*> Scheduler::FindBatch(const Group& group,
 
 void Scheduler::Merge(Batch& from, Batch& to, Takers& takers) {
   to.keys += from.keys;
-  to.is_shared = to.is_shared || from.is_shared;
   for (Group& group : std::exchange(from.groups, {})) {
     for (const std::string_view key : KeysOf(group)) {
       if (Batch*& taker = takers.at(key); taker != nullptr) taker = &to;
@@ -165,12 +185,9 @@ void Scheduler::Start(std::unique_ptr<Running> running) {
   const auto occupy = [this, &round = *running](std::string_view key) {
     return Occupy(key, round);
   };
-  if (running->shared_since) {
-    group_commit_.OnRoundBegun(*running->shared_since);
-    context_.backend.After(GroupCommit::kMaxWait, [this] { DispatchSoon(); });
-  }
+  if (running->is_shared) DispatchAfter(group_commit_.OnSharedRoundBegun(running->began));
   Round::Plan plan;
-  plan.is_shared = running->shared_since.has_value();
+  plan.is_shared = running->is_shared && running->groups.size() > 1;
   for (const Group& group : running->groups) {
     plan.tasks.insert(plan.tasks.end(), group.tasks.begin(), group.tasks.end());
   }
@@ -217,17 +234,31 @@ void Scheduler::MarkDelayed(const Running& running) {
   }
 }
 
+void Scheduler::TellGroupCommit(const Running& running, const Round::Report& report) {
+  using Outcome = GroupCommit::Outcome;
+  const Instant now = context_.backend.Now();
+  for (const Group& group : running.groups) group_commit_.OnEnded(group.bulk_keys, now);
+  if (!running.is_shared) {
+    if (running.groups.front().bulk_keys > 0)
+      group_commit_.OnUnsharedRoundEnded(running.began, now);
+    return;
+  }
+  Outcome outcome = report.is_refused ? Outcome::kRefused : Outcome::kDone;
+  if (report.is_dissolved) outcome = Outcome::kConflict;
+  DispatchAfter(
+      group_commit_.OnSharedRoundEnded(running.began, running.groups.size(), outcome, now));
+  if (outcome == Outcome::kDone) return;
+  for (const Group& group : running.groups) {
+    for (Task* task : group.tasks) task->has_left_shared_round = true;
+  }
+}
+
 void Scheduler::OnRoundEnded(Running& running, const Round::Report& report) {
   constexpr size_t kMaxHotKeys = 16'384;  // Forgetting a key costs it one conflict.
   if (report.is_delayed) MarkDelayed(running);
   waiters_.Release(running.claim, report.is_refused);
-  if (running.shared_since) {
-    group_commit_.OnRoundEnded(*running.shared_since, report.is_refused, context_.backend.Now());
-  }
-  for (Group& group : running.groups) {
-    group_commit_.OnEnded(group.bulk_keys);
-    group.ended();
-  }
+  TellGroupCommit(running, report);
+  for (Group& group : running.groups) group.ended();
   for (const std::string_view key : report.unswept) Sweep(key);
   if (hot_.size() > kMaxHotKeys) hot_.clear();
   for (const std::string& key : running.keys) {

@@ -84,28 +84,33 @@ class Scheduler {
     std::vector<Group> groups;
     std::vector<std::string> keys = {};  // Its part of `in_use_`.
     Waiters::Claim claim = {};
-    std::optional<Instant> shared_since = {};
+    Instant began = {};
+    bool is_shared = false;  // By the group commit.
   };
 
   // The batch that has each key; nullptr: a group waits for it.
   using Takers = LookupMap<std::string_view, Batch*>;
 
   [[nodiscard]] bool NeedsTurn(const Group& group) const;
+  [[nodiscard]] bool MayShare(const Group& group) const;
   void Wake(const std::string& key);
   void Sweep(std::string_view key, bool runs_alone = false);
   void DispatchSoon();
+  void DispatchAfter(Duration pause);
   void Dispatch();
   [[nodiscard]] std::deque<Batch> TakeBatches();
 
   // The batch that the group has to join, or nullptr for a new one. nullopt: it has to wait.
-  // If the group links several batches, the first takes over the groups of the others.
-  [[nodiscard]] std::optional<Batch*> FindBatch(const Group& group,
+  // If the group links several batches, the first takes over the groups of the others. Only a group
+  // that `shares` joins a shared batch, and shared batches merge only with each other.
+  [[nodiscard]] std::optional<Batch*> FindBatch(const Group& group, bool shares,
                                                 std::span<const std::string_view> keys,
                                                 Takers& takers) const;
   static void Merge(Batch& from, Batch& to, Takers& takers);
   void Start(std::unique_ptr<Running> running);
   bool Occupy(std::string_view key, Running& running);
   void MarkDelayed(const Running& running);
+  void TellGroupCommit(const Running& running, const Round::Report& report);
   void OnRoundEnded(Running& running, const Round::Report& report);
 
   PopNotes notes_;

@@ -2,26 +2,39 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "common/event_log.h"
+#include "common/key_placement.h"
 #include "common/key_range.h"
 #include "server/resp/commands/errors.h"
+#include "server/resp/rounds/commit.h"
 #include "server/resp/session/database_scan.h"
 
 namespace kvd::resp {
 namespace {
 
-constexpr uint32_t kKeysPerFlushPage = 1000;
+// The first page is short, because the indexes are noted only after it.
+constexpr uint32_t kKeysOfFirstFlushPage = 1000;
 constexpr size_t kIndexesAtOnce = 64;
 
 // A client may close its side right after the command. Indexes that are noted this soon still
 // count as those of the command's moment.
 constexpr Duration kFlushBeginsWithin = std::chrono::seconds(1);
+
+// A counter looks like any other key with a tag, unless its name leaves no room for events.
+bool MayBeLogCounter(std::string_view key) {
+  return KeyTagOf(key) && !ParseEventKey(key) &&
+         key.size() + kEventSuffixBytes < node::kMaxBoundBytes;
+}
 
 // One flush on its way. It keeps itself alive until it has ended.
 class Flush : public std::enable_shared_from_this<Flush> {
@@ -43,7 +56,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
       refusal = backend_.Authorize(
           task_.caller, {.what = "flush", .needs = security::kNeedsWrite, .range = &range});
     }
-    refusal ? Fail(*refusal) : FetchPage(&Flush::OnFirstPage);
+    refusal ? Fail(*refusal) : FetchPage(kKeysOfFirstFlushPage, &Flush::OnFirstPage);
   }
 
  private:
@@ -72,11 +85,11 @@ class Flush : public std::enable_shared_from_this<Flush> {
     return std::get<node::Scan>(node::MakeScan(request));
   }
 
-  void FetchPage(Step next) {
+  void FetchPage(uint32_t limit, Step next) {
     Ask(
         ScanOf({.prefix = prefix_,
                 .start = page_.next,
-                .limit = kKeysPerFlushPage,
+                .limit = limit,
                 .want = node::ScanWant::kHeads}),
         [this](node::Result& result) {
           page_ = std::get<node::ScanPage>(std::move(result));
@@ -88,9 +101,9 @@ class Flush : public std::enable_shared_from_this<Flush> {
 
   // A page that has all keys needs no indexes: its versions say what is old.
   void OnFirstPage() {
-    if (page_.next.empty()) return BeginDeleting();
-    if (backend_.cluster().is_known()) return NoteIndexes();
-    Fail(ClusterIsUnknown());
+    if (!backend_.cluster().is_known()) return Fail(ClusterIsUnknown());
+    placement_ = {backend_.cluster().partitions, backend_.cluster().has_key_tags};
+    page_.next.empty() ? BeginDeleting() : NoteIndexes();
   }
 
   // A page of a snapshot names its index. The range has room for one key, so no snapshot is held.
@@ -119,36 +132,95 @@ class Flush : public std::enable_shared_from_this<Flush> {
         "deleted; keep it open until the reply"));
   }
 
-  [[nodiscard]] bool IsSpared(const node::ScanEntry& entry) {
-    if (!task_.client_has_left || indexes_.empty()) return false;
-    const ClusterFacts cluster = backend_.cluster();
-    const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
-    return entry.version > indexes_[placement.PartitionOf(entry.key).value];
+  void DeletePage() {
+    for (node::ScanEntry& entry : page_.entries) {
+      while (!held_.empty() && entry.key >= EventRange(held_.back().key).end) EnqueueLastHeld();
+      MayBeLogCounter(entry.key) ? held_.push_back(std::move(entry)) : Enqueue(std::move(entry));
+    }
+    while (!held_.empty() && page_.next.empty()) EnqueueLastHeld();
+    SendBatches();
+  }
+
+  void EnqueueLastHeld() {
+    Enqueue(std::move(held_.back()));
+    held_.pop_back();
   }
 
   // The condition protects a write that overtakes the deletion, as during a failover.
-  void DeletePage() {
-    for (const node::ScanEntry& entry : page_.entries) {
-      if (!IsSpared(entry)) Delete(entry.key, entry.version);
+  void Enqueue(node::ScanEntry entry) {
+    const PartitionId partition = placement_.PartitionOf(entry.key);
+    if (task_.client_has_left && !indexes_.empty() && entry.version > indexes_[partition.value]) {
+      return;
     }
-    if (unanswered_ == 0) OnPageDeleted();
+    unsent_[partition].push_back({.key = std::move(entry.key),
+                                  .action = node::KeyWrite::Action::kDelete,
+                                  .if_version = entry.version});
   }
 
-  void Delete(const std::string& key, std::optional<Version> version) {
-    const auto take = [this, key](node::Result& result) {
-      const auto* changed = std::get_if<node::Mismatch>(&result);
-      has_deleted_ |= changed == nullptr;
-      if (changed == nullptr || changed->actual == 0 || task_.client_has_left) return;
-      Delete(key, std::nullopt);
-    };
-    node::KeyWrite write{.key = key,
-                         .action = node::KeyWrite::Action::kDelete,
-                         .if_version = version,
-                         .is_plain = true};
-    Ask(node::Command{.mutation = std::move(write)}, take, &Flush::OnPageDeleted);
+  // Sends one batch to each partition. A partition with more keys gets its next batch only after
+  // that, because the events and the counter of a log share a partition.
+  void SendBatches() {
+    std::erase_if(unsent_, [](const auto& partition) { return partition.second.empty(); });
+    if (unsent_.empty()) return OnPageDeleted();
+    for (auto& [partition, deletions] : unsent_) {
+      const auto end =
+          deletions.begin() + std::min<ptrdiff_t>(std::ssize(deletions), node::kMaxItems);
+      std::vector<node::KeyWrite> batch(std::make_move_iterator(deletions.begin()),
+                                        std::make_move_iterator(end));
+      deletions.erase(deletions.begin(), end);
+      node::Command command{.mutation = partition::Mutation(batch)};
+      auto take = [this, batch = std::move(batch)](node::Result& result) {
+        if (IsApplied(result)) return;
+        for (const node::KeyWrite& deletion : batch) {
+          (MayBeLogCounter(deletion.key) ? failed_counters_ : failed_keys_).push_back(deletion);
+        }
+      };
+      Ask(std::move(command), std::move(take), &Flush::DeleteFailedKeys);
+    }
   }
 
-  void OnPageDeleted() { page_.next.empty() ? End(Reply::Ok()) : FetchPage(&Flush::DeletePage); }
+  // A batch names only the first key that has changed, so each of its keys is now sent by itself.
+  void DeleteFailedKeys() { DeleteEach(failed_keys_, &Flush::DeleteFailedCounters); }
+  void DeleteFailedCounters() { DeleteEach(failed_counters_, &Flush::SendBatches); }
+
+  void DeleteEach(std::vector<node::KeyWrite>& deletions, Step next) {
+    if (deletions.empty()) return (this->*next)();
+    for (node::KeyWrite& deletion : std::exchange(deletions, {})) {
+      auto take = [this, key = deletion.key, next](node::Result& result) {
+        if (IsApplied(result) || std::get<node::Mismatch>(result).actual == 0) return;
+        if (!task_.client_has_left) DeleteChanged(key, next);
+      };
+      Ask(CommandOf({std::move(deletion)}), std::move(take), next);
+    }
+  }
+
+  // An append changes the counter of a log, and adds an event that the scan may have missed. So a
+  // key that may be a counter is deleted only on the condition that it has no events.
+  void DeleteChanged(const std::string& key, Step next) {
+    std::vector<node::RangeCheck> no_events;
+    if (MayBeLogCounter(key)) no_events.push_back({EventRange(key)});
+    Ask(
+        CommandOf({{.key = key, .action = node::KeyWrite::Action::kDelete}}, /*reservation=*/{},
+                  std::move(no_events)),
+        [this](node::Result& result) { (void)IsApplied(result); }, next);
+  }
+
+  // Also notes that the flush has deleted something.
+  [[nodiscard]] bool IsApplied(const node::Result& result) {
+    if (std::holds_alternative<node::Mismatch>(result)) return false;
+    has_deleted_ = true;
+    return true;
+  }
+
+  // Long pages make large batches. Their deletions take at most a sixteenth of the node's memory
+  // for requests, because the node would refuse them if that ran out.
+  void OnPageDeleted() {
+    if (page_.next.empty()) return End(Reply::Ok());
+    const uint64_t fitting =
+        backend_.settings().limits.max_inflight_bytes / 16 / node::kOverheadPerKey;
+    FetchPage(static_cast<uint32_t>(std::min<uint64_t>(fitting, node::kMaxScanLimit)),
+              &Flush::DeletePage);
+  }
 
   void Fail(const Refusal& refusal) {
     if (!has_deleted_ && !task_.is_unknown) return End(ErrorOf(refusal));
@@ -167,6 +239,19 @@ class Flush : public std::enable_shared_from_this<Flush> {
   absl::AnyInvocable<void()> ended_;
   node::ScanPage page_;         // Its `next` is a key.
   std::vector<Index> indexes_;  // By partition.
+  KeyPlacement placement_;
+
+  // Keys that may be counters, and whose events the scan has not passed yet. Each key begins with
+  // the one before it, so they are few.
+  std::vector<node::ScanEntry> held_;
+
+  // The deletions of the page that are not sent yet, in the order in which they must be applied.
+  std::map<PartitionId, std::vector<node::KeyWrite>> unsent_;
+
+  // The deletions of the batches in which a condition has failed.
+  std::vector<node::KeyWrite> failed_keys_;
+  std::vector<node::KeyWrite> failed_counters_;
+
   size_t unanswered_ = 0;
   bool has_deleted_ = false;
   std::optional<Refusal> refused_;

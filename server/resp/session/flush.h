@@ -3,6 +3,9 @@
 // So a flush first notes the log index of each partition. Once its client has left, it deletes only
 // versions up to these indexes.
 //
+// The keys that a page has of one partition are deleted in one batch. A log of events that lost its
+// counter but kept an event would refuse appends, so a counter is deleted after its events.
+//
 // Pure. Threading: confined to the port's thread.
 #pragma once
 

@@ -112,6 +112,11 @@ struct Task {
   // It shares no round: it was refused together with others and may not be the cause, or its
   // listings would lack what the others write.
   bool runs_alone = false;
+
+  // A round of the group commit has ended without its reply. It takes part in no further one, so
+  // that the conflicts of other connections cannot starve it.
+  bool has_left_shared_round = false;
+
   bool is_long = false;
   bool is_part = false;  // Its reply is a count, to which that of the next task is added.
 

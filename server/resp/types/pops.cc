@@ -156,21 +156,23 @@ std::span<const Command> PopCommands() {
   constexpr Flags kBlocking = kRewrites | kBlocks;
   constexpr KeyPlaces kBeforeTimeout = {1, -2};
   static constexpr std::array kCommands = {
-      Command{"lpop", -2, kOneKey, kRewrites, PopFromList<kFront>},
-      Command{"rpop", -2, kOneKey, kRewrites, PopFromList<kBack>},
-      Command{"zpopmin", -2, kOneKey, kRewrites, PopByScore<kFront>},
-      Command{"zpopmax", -2, kOneKey, kRewrites, PopByScore<kBack>},
+      Command{"lpop", -2, kOneKey, kRewrites | kPops, PopFromList<kFront>},
+      Command{"rpop", -2, kOneKey, kRewrites | kPops, PopFromList<kBack>},
+      Command{"zpopmin", -2, kOneKey, kRewrites | kPops, PopByScore<kFront>},
+      Command{"zpopmax", -2, kOneKey, kRewrites | kPops, PopByScore<kBack>},
       Command{"blpop", -3, kBeforeTimeout, kBlocking, BlockingPop<kList, kFront>},
       Command{"brpop", -3, kBeforeTimeout, kBlocking, BlockingPop<kList, kBack>},
       Command{"bzpopmin", -3, kBeforeTimeout, kBlocking, BlockingPop<kSortedSet, kFront>},
       Command{"bzpopmax", -3, kBeforeTimeout, kBlocking, BlockingPop<kSortedSet, kBack>},
-      Command{"lmpop", -4, kNoKey, kRewrites, MultiPop<kList, false>, nullptr, CountedKeys<1>},
-      Command{"zmpop", -4, kNoKey, kRewrites, MultiPop<kSortedSet, false>, nullptr, CountedKeys<1>},
+      Command{"lmpop", -4, kNoKey, kRewrites | kPops, MultiPop<kList, false>, nullptr,
+              CountedKeys<1>},
+      Command{"zmpop", -4, kNoKey, kRewrites | kPops, MultiPop<kSortedSet, false>, nullptr,
+              CountedKeys<1>},
       Command{"blmpop", -5, kNoKey, kBlocking, MultiPop<kList, true>, nullptr, CountedKeys<2>},
       Command{"bzmpop", -5, kNoKey, kBlocking, MultiPop<kSortedSet, true>, nullptr, CountedKeys<2>},
-      Command{"lmove", 5, kTwoKeys, kRewrites, MoveElement<true, false>},
+      Command{"lmove", 5, kTwoKeys, kRewrites | kPops, MoveElement<true, false>},
       Command{"blmove", 6, kTwoKeys, kBlocking, MoveElement<true, true>},
-      Command{"rpoplpush", 3, kTwoKeys, kRewrites, MoveElement<false, false>},
+      Command{"rpoplpush", 3, kTwoKeys, kRewrites | kPops, MoveElement<false, false>},
       Command{"brpoplpush", 4, kTwoKeys, kBlocking, MoveElement<false, true>},
   };
   return kCommands;

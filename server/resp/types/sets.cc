@@ -62,7 +62,7 @@ constexpr std::array kSetCommands = {
     Command{"sadd", -3, kOneKey, kAddsElements, SAdd},
     Command{"smembers", 2, kOneKey, kReads, SMembers},
     Command{"smove", 4, kTwoKeys, kRewrites, SMove},
-    Command{"spop", -2, kOneKey, kRewrites, SPop},
+    Command{"spop", -2, kOneKey, kRewrites | kPops, SPop},
 };
 
 }  // namespace

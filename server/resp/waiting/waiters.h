@@ -64,6 +64,9 @@ class Waiters {
   void Release(const Claim& claim, bool was_refused);
   void OnWoken(const std::string& key);
 
+  [[nodiscard]] bool IsAwaited(std::string_view key) const {
+    return !lines_.empty() && lines_.contains(std::string(key));
+  }
   [[nodiscard]] size_t size() const { return waiters_.size(); }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <set>
 #include <sstream>
@@ -436,7 +437,8 @@ TEST_F(WalksTest, TheWalksOfATransactionShareOneLimit) {
 
 TEST_F(WalksTest, AFlushThatStopsHalfWayIsNoErrorThatClientsRepeat) {
   backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
-    if (KeyOf(operation) != "k7") return std::nullopt;
+    if (std::ranges::count(WritesOf(operation), "k7", &node::KeyWrite::key) == 0)
+      return std::nullopt;
     return Refusal{Reason::kNoMajority, "no majority"};
   };
   EXPECT_THAT(Say("FLUSHDB"), StartsWith("-ERR only a part of the keys was deleted"));

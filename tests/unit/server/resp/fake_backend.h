@@ -86,6 +86,7 @@ class FakeBackend final : public Backend {
     if (!knows_cluster) return {};
     return {.partitions = kPartitions,
             .replicas = replicas,
+            .has_key_tags = has_key_tags,
             .was_founded_with_databases = true,
             .allows_parts = allows_parts,
             .allows_notes_with_ranges = allows_notes_with_ranges};
@@ -93,6 +94,7 @@ class FakeBackend final : public Backend {
 
   Settings in_effect{.resp = {}, .limits = {}, .uri_prefix = "kvd://test/"};
   bool knows_cluster = true;
+  bool has_key_tags = false;
   bool allows_parts = true;
   bool allows_notes_with_ranges = true;
   bool has_atomic_pages = true;                    // False, as below feature level 11.

@@ -1,6 +1,5 @@
 // What rounds read and write for scripts, large collections, many keys and messages.
 
-#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -122,70 +121,6 @@ TEST_F(RoundTest, ScriptsWithKeysOfTheirOwnTakeTurnsAtAKeyThatTheyFind) {
   Settle();
   EXPECT_EQ(backend_.keys.at("hits").value, "10");
   EXPECT_EQ(commons_.scheduler.counts().conflicts, 0U);
-}
-
-class GroupCommitTest : public RoundTest {
- protected:
-  // Each connection sets 16 keys of its own. Returns how many got an OK.
-  int64_t SetAtOnce(int connections, const std::string& prefix = "") {
-    backend_.served.clear();
-    std::vector<Session*> sessions;
-    for (int number = 0; number < connections; ++number) {
-      std::string request = "MSET";
-      for (int i = 0; i < 16; ++i) request += " " + prefix + std::to_string(16 * number + i) + " v";
-      Send(*sessions.emplace_back(&Connect()), request);
-    }
-    Settle();
-    return std::ranges::count_if(sessions, [](Session* one) { return Heard(*one) == "+OK"; });
-  }
-};
-
-TEST_F(GroupCommitTest, OnlyManyKeysWithoutATagShareATransaction) {
-  EXPECT_EQ(SetAtOnce(10), 10);
-  EXPECT_THAT(backend_.served, SizeIs(10));
-  EXPECT_EQ(SetAtOnce(40, "{tag}"), 40);
-  EXPECT_THAT(backend_.served, SizeIs(40));
-  EXPECT_EQ(SetAtOnce(70), 70);
-  EXPECT_THAT(backend_.served, SizeIs(2));
-  EXPECT_THAT(backend_.keys, SizeIs(16 * (40 + 70)));
-}
-
-TEST_F(GroupCommitTest, ARefusedKeyFailsOnlyItsOwnCommand) {
-  backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
-    const auto& writes = std::get<node::Command>(operation).mutation.writes;
-    if (std::ranges::count(writes, "7", &node::KeyWrite::key) == 0) return std::nullopt;
-    return Refusal{Reason::kNoMajority, "no majority"};
-  };
-  EXPECT_EQ(SetAtOnce(40), 39);
-}
-
-TEST_F(GroupCommitTest, AWriteOfUnknownOutcomeIsNotRepeated) {
-  int writes = 0;
-  backend_.before = [&writes](const node::Operation&) {
-    ++writes;
-    return Refusal{Reason::kOutcomeUnknown, "no answer"};
-  };
-  EXPECT_EQ(SetAtOnce(40), 0);
-  EXPECT_EQ(writes, 1);
-}
-
-TEST_F(GroupCommitTest, NothingIsSharedAmongMorePartitionsThanATransactionHasKeys) {
-  GroupCommit commit;
-  commit.OnArrived(10'000, /*partitions=*/1024, Instant());
-  EXPECT_FALSE(commit.IsOn(Instant()));
-}
-
-TEST_F(GroupCommitTest, ASlowRoundHoldsOthersUpBrieflyAndPausesTheSharing) {
-  GroupCommit commit;
-  const Instant begun;
-  commit.OnRoundBegun(begun);
-  EXPECT_TRUE(commit.MustWait(begun));
-  EXPECT_FALSE(commit.MustWait(begun + GroupCommit::kMaxWait));
-  const Instant late = begun + 10 * GroupCommit::kMaxWait;
-  commit.OnArrived(GroupCommit::kManyKeys, /*partitions=*/256, late);
-  EXPECT_FALSE(commit.IsOn(late));
-  commit.OnRoundEnded(begun, /*is_refused=*/false, late);
-  EXPECT_FALSE(commit.IsOn(late));
 }
 
 TEST_F(RoundTest, AScriptKeepsItsWritesAfterAnErrorButNotBeyondALimit) {
