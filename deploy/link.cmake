@@ -60,8 +60,8 @@ if(KVD_PROGRAMS AND KVD_STATIC_GRPC AND NOT KVD_SANITIZE)
   kvd_find_static_grpc()
 endif()
 
-# The modules of kvd that every get or put passes through.
-set(KVD_HOT_MODULES driver gateway node partition raft rocks rpc runtime segments storage)
+# The modules of kvd that gets and puts pass through, at either port.
+set(KVD_HOT_MODULES driver gateway node partition raft resp rocks rpc runtime segments storage)
 
 # kvd_link_first(<program> <name>...): of each template and inline function the linker keeps the
 # first copy. That has to be the one of these modules, and not one that is optimized less. As

@@ -31,7 +31,7 @@ if(NOT KVD_SANITIZE)
 endif()
 
 add_executable(kvd main.cc)
-kvd_link_first(kvd ${KVD_HOT_MODULES} common resp security topology observability)
+kvd_link_first(kvd ${KVD_HOT_MODULES} common security topology observability)
 kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization)
 kvd_limit_decompression(kvd)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
