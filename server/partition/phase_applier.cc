@@ -41,7 +41,8 @@ StatusOr<Outcome::What> PhaseApplier::Apply(const Prepare& prepare, Mutation& it
   KVD_ASSIGN_OR_RETURN(const bool locks_expiring, EraseExpired(items.writes));
   auto intent = std::make_shared<Intent>(
       Intent{prepare.attempt, prepare.age, index, std::move(items.writes), locks_expiring});
-  Store(index, EncodeIntent(*intent));
+  unstored_.push_back(intent);
+  has_changes_ = true;
   open_.Add(std::move(intent));
   return Prepared{index};
 }
@@ -84,7 +85,8 @@ Status PhaseApplier::Apply(const Finish& finish, Index index) {
   const Intent* found = open_.IntentOf(finish.attempt);
   if (found == nullptr) return OkStatus();
   const std::shared_ptr<const Intent> intent = open_.RemoveIntent(found->vote);
-  Store(intent->vote, std::nullopt);
+  const bool was_stored = std::erase(unstored_, intent) == 0;
+  if (was_stored) Store(intent->vote, std::nullopt);
   const bool commits = finish.vote == intent->vote ||
                        (finish.vote != 0 && IsBroken(TransactionRule::kFinishIgnoresVote));
   if (commits) KVD_RETURN_IF_ERROR(WritePrepared(intent->items, index, keys_));
@@ -110,10 +112,13 @@ void PhaseApplier::Apply(std::span<const Attempt> forget) {
 
 void PhaseApplier::Store(Index index, std::optional<std::string> state) {
   changes_.push_back({partition_, applied_.generation, index, std::move(state)});
+  has_changes_ = true;
 }
 
 bool PhaseApplier::MoveChangesTo(storage::StoreBatch& batch) {
-  if (changes_.empty()) return false;
+  for (const auto& intent : std::exchange(unstored_, {}))
+    Store(intent->vote, EncodeIntent(*intent));
+  if (!std::exchange(has_changes_, false)) return false;
   for (auto& change : std::exchange(changes_, {})) batch.Add(std::move(change));
   applied_.transactions = open_.counts();
   return true;

@@ -3,6 +3,7 @@
 // Pure but for reading the store. Threading: confined to the thread that applies.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <span>
 #include <variant>
@@ -55,6 +56,12 @@ class PhaseApplier {
   Transactions& open_;
   KeySpace& keys_;
   std::vector<storage::StoreBatch::SetTransaction> changes_;
+
+  // The intents that were made since the last MoveChangesTo(), and are still open. A follower
+  // usually applies a Prepare together with its Finish, and then never encodes or stores the
+  // intent.
+  std::vector<std::shared_ptr<Intent>> unstored_;
+  bool has_changes_ = false;
 };
 
 }  // namespace kvd::partition

@@ -87,6 +87,25 @@ TEST_F(PhasesTest, APreparedWriteIsStoredByItsFinishWithThatVersion) {
   EXPECT_THAT(Open().intents, IsEmpty());
 }
 
+TEST_F(PhasesTest, OfTheIntentsOfOneJobOnlyTheOpenOnesAreStored) {
+  const auto entry = [this](Phase phase, std::vector<KeyWrite> items) -> storage::LogEntry {
+    return {++last_, 1,
+            EncodeCommand(
+                {.mutation = Mutation(std::move(items)), .now = now_, .phase = std::move(phase)})};
+  };
+  const ApplyJob job{
+      kP3,
+      {entry(Prepare{kFirst, {1, 1}}, {Set("a", "first")}), entry(Finish{kFirst, 1}, {}),
+       entry(Prepare{kSecond, {2, 1}}, {Set("a", "second")})}};
+  ASSERT_TRUE(machines_->Apply({&job, 1}).ok());
+  EXPECT_EQ(Write(Put{"a", "plain"}), What(Blocked{3}));
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_THAT(Open().intents, SizeIs(1));
+  EXPECT_EQ(Stored("a").value().value, "first");
+  End(kSecond, 3);
+  EXPECT_EQ(Stored("a").value().value, "second");
+}
+
 TEST_F(PhasesTest, AFailedConditionLocksNothing) {
   EXPECT_EQ(TryPrepare(kFirst, {Set("a", "new"), Check("b", true)}), What(Mismatch{"b", 0}));
   EXPECT_EQ(Write(Put{"a", "plain"}), What(Written{2}));
