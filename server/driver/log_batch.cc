@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <optional>
 
 #include "server/storage/merge.h"
@@ -10,33 +9,46 @@
 namespace kvd::driver {
 namespace {
 
-using Merged = std::map<GroupId, raft::Write>;
+// The writes of a batch, which stay in their jobs until they are merged.
+using QueuedWrites = std::vector<raft::Write*>;
 
-void MergeInto(Merged& merged, std::vector<raft::Write> writes) {
-  for (raft::Write& write : writes) {
-    const auto [at, fresh] = merged.try_emplace(write.write.group);
-    at->second.number = write.number;
-    if (fresh) {
-      at->second.write = std::move(write.write);
-    } else {
-      storage::Merge(at->second.write, std::move(write.write));
+// Merges the writes of each group, in the order in which they were queued.
+QueuedWrites MergeByGroup(QueuedWrites writes) {
+  std::ranges::stable_sort(writes, {}, [](const raft::Write* one) { return one->write.group; });
+  QueuedWrites merged;
+  merged.reserve(writes.size());
+  for (raft::Write* next : writes) {
+    if (merged.empty() || merged.back()->write.group != next->write.group) {
+      merged.push_back(next);
+      continue;
     }
+    merged.back()->number = next->number;
+    storage::Merge(merged.back()->write, std::move(next->write));
   }
+  return merged;
 }
 
-void AddAppends(Merged&& merged, std::vector<LogStep>& steps) {
+// REQUIRES: `merged` is a result of MergeByGroup().
+bool RemovesReplica(const QueuedWrites& merged, GroupId group) {
+  const auto found = std::ranges::lower_bound(
+      merged, group, {}, [](const raft::Write* one) { return one->write.group; });
+  return found != merged.end() && (*found)->write.group == group &&
+         (*found)->write.remove.has_value();
+}
+
+void AddAppends(const QueuedWrites& merged, std::vector<LogStep>& steps) {
   LogAppend append;
   append.durable.reserve(merged.size());
   append.writes.reserve(merged.size());
   uint64_t bytes = 0;
-  for (auto& [group, write] : merged) {
+  for (raft::Write* one : merged) {
     if (bytes >= kEnoughAppendBytes) {
       steps.emplace_back(std::exchange(append, {}));
       bytes = 0;
     }
-    for (const storage::LogEntry& entry : write.write.entries) bytes += entry.payload.size();
-    append.durable.emplace_back(group, write.number);
-    append.writes.push_back(std::move(write.write));
+    for (const storage::LogEntry& entry : one->write.entries) bytes += entry.payload.size();
+    append.durable.emplace_back(one->write.group, one->number);
+    append.writes.push_back(std::move(one->write));
   }
   steps.emplace_back(std::move(append));
 }
@@ -45,13 +57,13 @@ void AddAppends(Merged&& merged, std::vector<LogStep>& steps) {
 
 std::vector<LogStep> StepsOf(std::vector<LogJob> jobs) {
   std::vector<LogStep> steps;
-  Merged merged;
+  QueuedWrites queued;
   LogTruncations truncations;
   std::optional<topology::Topology> newest;
   std::vector<std::function<void()>> told;
   for (LogJob& job : jobs) {
     if (auto* writes = std::get_if<std::vector<raft::Write>>(&job)) {
-      MergeInto(merged, std::move(*writes));
+      for (raft::Write& write : *writes) queued.push_back(&write);
     } else if (const auto* binding = std::get_if<topology::Binding>(&job)) {
       steps.emplace_back(*binding);
     } else if (auto* topology = std::get_if<topology::Topology>(&job)) {
@@ -66,11 +78,11 @@ std::vector<LogStep> StepsOf(std::vector<LogJob> jobs) {
       std::ranges::move(std::get<LogTruncations>(job), std::back_inserter(truncations));
     }
   }
+  const QueuedWrites merged = MergeByGroup(std::move(queued));
   std::erase_if(truncations, [&](const storage::Log::Prefix& each) {
-    const auto written = merged.find(each.group);
-    return written != merged.end() && written->second.write.remove.has_value();
+    return RemovesReplica(merged, each.group);
   });
-  if (!merged.empty()) AddAppends(std::move(merged), steps);
+  if (!merged.empty()) AddAppends(merged, steps);
   if (newest) steps.emplace_back(*std::move(newest));
   if (!truncations.empty()) steps.emplace_back(std::move(truncations));
   for (std::function<void()>& done : told) steps.emplace_back(std::move(done));
