@@ -1,13 +1,19 @@
 #include "server/raft/outbox.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvd::raft {
 
+void Outbox::Hold(uint64_t number, Outgoing message) {
+  held_.insert(std::ranges::upper_bound(held_, number, {}, &Held::number),
+               {number, std::move(message)});
+}
+
 void Outbox::Release(uint64_t number, Term term) {
-  const auto end = held_.upper_bound(number);
+  const auto end = std::ranges::upper_bound(held_, number, {}, &Held::number);
   for (auto it = held_.begin(); it != end; ++it) {
-    if (it->second.message.term >= term) ready_.push_back(std::move(it->second));
+    if (it->message.message.term >= term) ready_.push_back(std::move(it->message));
   }
   held_.erase(held_.begin(), end);
 }

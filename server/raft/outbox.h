@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <utility>
 #include <vector>
 
 #include "common/types.h"
@@ -18,7 +18,7 @@ class Outbox {
   void Put(Outgoing message) { ready_.push_back(std::move(message)); }
 
   // Holds a message until the log write with the sequence number `number` is durable.
-  void Hold(uint64_t number, Outgoing message) { held_.emplace(number, std::move(message)); }
+  void Hold(uint64_t number, Outgoing message);
 
   // Call when the log write with the sequence number `number` is durable. Releases, in order, the
   // messages held for it or for earlier writes. Messages of a term below `term` are dropped
@@ -29,7 +29,13 @@ class Outbox {
   [[nodiscard]] std::vector<Outgoing> TakeReady();
 
  private:
-  std::multimap<uint64_t, Outgoing> held_;
+  struct Held {
+    uint64_t number = 0;
+    Outgoing message;
+  };
+
+  // Sorted by number. A follower holds a reply for every append, and a vector allocates only once.
+  std::vector<Held> held_;
   std::vector<Outgoing> ready_;
 };
 
