@@ -36,7 +36,7 @@ kvd_module(server/node
           scan/batch_reader.cc scan/read_indexes.cc scan/scan_executor.cc scan/scan_gatherer.cc
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc
           transactions/coordinator.cc transactions/finisher.cc transactions/participant.cc
-          transactions/transaction_service.cc
+          transactions/finish_delay.cc transactions/transaction_service.cc
           watch/aligner.cc watch/applied_through.cc watch/first_pages.cc watch/lane.cc
           watch/poll_executor.cc watch/recent_events.cc watch/shared_moments.cc
           watch/shared_polls.cc

@@ -187,6 +187,7 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
     ScanRounds::IsOfRound(reply.id) ? scans.rounds.OnReply(peer, std::move(reply))
                                     : requests.OnForwardReply(peer, std::move(reply), now);
   }
+  if (!frame.scan_batches.empty() || !frame.roll_calls.empty()) requests.NoteOtherRequest();
   for (ScanBatch& batch : frame.scan_batches) scans.reader.Add(peer, std::move(batch));
   for (RollCall& message : frame.roll_calls) {
     if (!message.for_scans) {

@@ -24,6 +24,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "server/node/catch_up/log_retention.h"
 #include "server/node/catch_up/log_sender.h"
@@ -166,7 +167,8 @@ struct NodeParts {
   ScanService scans;
   TransactionService transactions{
       {context, effects, replicas, peers, routes, expiry, locks, cuts, requests, subrequests, gets},
-      writes};
+      writes,
+      [this](std::string_view key) { return watches.polls.IsAwaited(key); }};
   AtomicPages atomic_pages{transactions.shard(), transactions.barrier(), bounds, scans.gatherer};
   EventLogs event_logs{transactions.shard()};
   ShardLookups lookups;

@@ -81,7 +81,7 @@ std::optional<Request> RequestTable::Take(Ticket ticket) {
   bytes_ -= request.bytes;
   if (IsBackground(request)) --background_;
   deadlines_.erase({request.deadline, ticket});
-  waiting_.erase({request.partition, ticket});
+  if (request.stage == Stage::kWaiting) waiting_.erase({request.partition, ticket});
   if (const auto own = own_ids_.extract(ticket)) own_sequences_.erase(own.mapped());
   return std::move(taken.mapped());
 }

@@ -117,7 +117,8 @@ const LockTable::Queue& LockTable::QueueOf(PartitionId partition) const {
 
 std::vector<PartitionId> LockTable::WithRecords() const {
   std::vector<PartitionId> homes;
-  for (const auto& [id, partition] : partitions_) {
+  for (const PartitionId id : partitions_.SortedKeys()) {
+    const Partition& partition = partitions_.at(id);
     if (!partition.open.list().records.empty()) homes.push_back(id);
   }
   return homes;
@@ -182,6 +183,13 @@ void LockTable::Enqueue(PartitionId partition, Ticket ticket, Claim claim) {
   }
   partitions_[partition].queue.insert_or_assign({request->age, ticket}, std::move(claim));
   changed_.insert(partition);
+  claimed_.push_back(partition);
+}
+
+void LockTable::OnFinishProposed(PartitionId partition, Index vote) {
+  Partition& known = partitions_.at(partition);
+  known.inquiries.at(vote).is_finish_proposed = true;
+  if (!known.queue.empty()) changed_.insert(partition);
 }
 
 Claim* LockTable::Find(PartitionId partition, const Place& place) {
@@ -243,6 +251,8 @@ std::vector<Ticket> LockTable::Clear(PartitionId partition) {
   std::vector<Ticket> queued;
   const auto known = partitions_.find(partition);
   if (known == partitions_.end()) return queued;
+  // The next owner may overwrite the entries that this one has proposed.
+  for (auto& [vote, inquiry] : known->second.inquiries) inquiry.is_finish_proposed = false;
   for (const auto& [place, claim] : std::exchange(known->second.queue, {})) {
     const Request* request = requests_.Find(place.second);
     if (request != nullptr && request->stage == Stage::kQueued) queued.push_back(place.second);
@@ -253,7 +263,8 @@ std::vector<Ticket> LockTable::Clear(PartitionId partition) {
 
 std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::WaitingParts() const {
   std::vector<std::pair<PartitionId, Place>> waiting;
-  for (const auto& [id, partition] : partitions_) {
+  for (const PartitionId id : partitions_.SortedKeys()) {
+    const Partition& partition = partitions_.at(id);
     for (const auto& [place, claim] : partition.queue) {
       const bool is_part = claim.attempt != Attempt() ||
                            (claim.kind != Claim::Kind::kWrite && claim.kind != Claim::Kind::kScan);
@@ -265,7 +276,9 @@ std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::WaitingParts() 
 
 std::vector<std::pair<PartitionId, LockTable::Place>> LockTable::Latecomers() const {
   std::vector<std::pair<PartitionId, Place>> late;
-  for (const auto& [id, partition] : partitions_) {
+  for (const PartitionId id : partitions_.SortedKeys()) {
+    const Partition& partition = partitions_.at(id);
+    if (partition.queue.empty()) continue;
     const Duration turn = partition.pace.turn();
     WaitingChains prepares;  // Writers count only these, because they pass reservations.
     WaitingChains all;
@@ -299,7 +312,8 @@ Instant LockTable::NextQuestion() const {
 }
 
 void LockTable::Tick() {
-  for (auto& [id, partition] : partitions_) {
+  for (const PartitionId id : partitions_.SortedKeys()) {
+    Partition& partition = partitions_.at(id);
     if (!partition.queue.empty()) changed_.insert(id);
     if (partition.inquiries.empty() || !replicas_->Owns(id)) continue;
     for (auto& [vote, inquiry] : partition.inquiries) {
@@ -383,6 +397,10 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
   bool meets = false;
   const auto meet = [&](const partition::Intent& intent) {
     if (claim.attempt == intent.attempt) return;
+    Inquiry& inquiry = partition.inquiries.at(intent.vote);
+    const bool is_passed = claim.kind == Claim::Kind::kPrepare && inquiry.is_finish_proposed &&
+                           claim.blocked_by != intent.vote;
+    if (is_passed) return;
     meets = true;
     requests_.Find(place.second)->awaited_home = intent.attempt.home;
     if (claim.kind == Claim::Kind::kWrite &&
@@ -391,7 +409,6 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
     }
     // Only an overdue writer gets ahead of a reservation that has waited so long.
     if (claim.reserves() && claim.since + lapse() < context_.now) return;
-    Inquiry& inquiry = partition.inquiries.at(intent.vote);
     if (place.first < intent.age && !std::exchange(inquiry.must_yield, true)) {
       AskAbout(id, intent, inquiry);
     }
@@ -437,7 +454,8 @@ bool LockTable::Grant(PartitionId id, Partition& partition, const Age& age, Clai
 
 LockLoad LockTable::Load() const {
   LockLoad load{.is_used = is_used_};
-  for (const auto& [id, partition] : partitions_) {
+  for (const PartitionId id : partitions_.SortedKeys()) {
+    const Partition& partition = partitions_.at(id);
     if (!replicas_->Owns(id)) continue;
     for (const auto& [place, claim] : partition.queue) {
       if (claim.state == Claim::State::kWaiting) ++load.waiters;

@@ -14,13 +14,14 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "common/clock.h"
+#include "common/lookup_map.h"
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/request_table.h"
@@ -89,6 +90,13 @@ class LockTable {
   // that is not granted ends with its request. REQUIRES: the partition is owned here.
   void Enqueue(PartitionId partition, Ticket ticket, Claim claim);
 
+  // The partitions that have got a claim since the last call, in any order and with repetitions.
+  [[nodiscard]] std::vector<PartitionId> TakeClaimed() { return std::exchange(claimed_, {}); }
+
+  // Lets Prepares pass the intent with this vote. They get into the log behind its Finish, so the
+  // applier has removed it when it tests their locks. REQUIRES: Of() has it.
+  void OnFinishProposed(PartitionId partition, Index vote);
+
   // nullptr if there is no such claim, or no longer.
   [[nodiscard]] Claim* Find(PartitionId partition, const Place& place);
   void Remove(PartitionId partition, const Place& place);
@@ -129,6 +137,7 @@ class LockTable {
     Instant since;
     Instant ask_at;
     bool must_yield = false;
+    bool is_finish_proposed = false;  // By this owner, in its present term.
   };
   struct Partition {
     partition::Transactions open;
@@ -150,8 +159,9 @@ class LockTable {
   RequestTable& requests_;
   const std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   const Clocks& clocks_;
-  std::map<PartitionId, Partition> partitions_;
-  std::set<PartitionId> changed_;  // The partitions whose queues have to be reviewed.
+  LookupMap<PartitionId, Partition> partitions_;
+  absl::btree_set<PartitionId> changed_;  // The partitions whose queues have to be reviewed.
+  std::vector<PartitionId> claimed_;
   std::vector<Ask> questions_;
   uint64_t last_stamp_ = 0;
   bool is_used_ = false;

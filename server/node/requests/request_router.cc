@@ -59,6 +59,13 @@ void DemoteToBatch(Operation& operation, const topology::Topology& topology, Par
       });
 }
 
+bool IsStepOfCommit(const Operation& operation) {
+  if (const auto* command = std::get_if<Command>(&operation)) return command->is_transaction;
+  const auto* errand = std::get_if<Errand>(&operation);
+  return errand != nullptr && (std::holds_alternative<partition::Prepare>(errand->step) ||
+                               std::holds_alternative<partition::Finish>(errand->step));
+}
+
 // The Redis port sets no timeouts, and its many keys may have to come from the disk.
 Duration DefaultBudget(const Operation& operation, const RequestLimits& limits) {
   constexpr size_t kKeysPerBudget = 2 * kMaxItems;
@@ -108,7 +115,7 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
   }
   DemoteToBatch(operation, *context_.topology, request.partition);
   request.operation = std::move(operation);
-  Route(requests_.Add(std::move(request)), now);
+  Accept(std::move(request), now);
 }
 
 void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
@@ -137,11 +144,16 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
   }
   DemoteToBatch(forward.operation, *context_.topology, request.partition);
   request.operation = std::move(forward.operation);
-  Route(requests_.Add(std::move(request)), now);
+  Accept(std::move(request), now);
 }
 
 void RequestRouter::OnPeerWoke(NodeId peer, Instant now) {
   doubted_until_[peer] = now + std::chrono::milliseconds(100);
+}
+
+void RequestRouter::Accept(Request&& request, Instant now) {
+  if (!IsStepOfCommit(request.operation)) NoteOtherRequest();
+  Route(requests_.Add(std::move(request)), now);
 }
 
 void RequestRouter::Route(Ticket ticket, Instant now) {
@@ -424,7 +436,7 @@ void RequestRouter::OnSubrequest(Subrequest subrequest) {
       return answers_.Give(request, *std::move(refusal));
     }
   }
-  Route(requests_.Add(std::move(request)), context_.now);
+  Accept(std::move(request), context_.now);
 }
 
 // Whether the local replica leads, or is the only one.

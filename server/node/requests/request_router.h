@@ -124,6 +124,11 @@ class RequestRouter {
   // Judges a write by access_fence.h and standby_fence.h. False: it is refused or waits.
   [[nodiscard]] bool PassesFence(Ticket ticket, const Request& request);
 
+  // When this shard last got a request that is not a transaction, or its Prepare or Finish. Call
+  // NoteOtherRequest() for the reads that reach the shard without passing the router.
+  [[nodiscard]] Instant last_other_request() const { return last_other_request_; }
+  void NoteOtherRequest() { last_other_request_ = context_.now; }
+
   [[nodiscard]] RequestTable& table() { return requests_; }
   [[nodiscard]] const RoutingTable& routes() const { return routes_; }
   [[nodiscard]] const Damage& damage() const { return damage_; }
@@ -132,6 +137,7 @@ class RequestRouter {
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
+  void Accept(Request&& request, Instant now);
   void Route(Ticket ticket, Instant now);
   void RouteToKeeper(Ticket ticket, Request& request, Instant now);
   [[nodiscard]] bool IsBehindMark(const Request& request) const;
@@ -161,6 +167,7 @@ class RequestRouter {
   Executors executors_ = {};
   Executor* coordinator_ = nullptr;
   Instant retry_at_ = Instant::max();
+  Instant last_other_request_ = Instant::min();
   std::map<NodeId, Instant> doubted_until_;  // See OnPeerWoke().
   Counts counts_;
 };

@@ -83,8 +83,10 @@ void Participant::OnFinish(Ticket ticket, const Request& request) {
   const partition::Intent* intent = shard_.locks.Of(partition).IntentOf(finish.attempt);
   if (intent == nullptr && !is_proposed) return shard_.Reply(ticket, Finished{});
   const bool writes = intent != nullptr && intent->vote == finish.vote;
+  if (writes && delay_.TryDelay(ticket, partition, *intent)) return;
   if (writes) shard_.locks.EndReservation(partition, intent->age);
-  Propose(ticket, finish, writes ? intent->Names() : partition::Mutation());
+  const bool is_logged = Propose(ticket, finish, writes ? intent->Names() : partition::Mutation());
+  if (is_logged && intent != nullptr) shard_.locks.OnFinishProposed(partition, intent->vote);
 }
 
 bool Participant::Withdraw(PartitionId partition, const Attempt& attempt) {
@@ -104,17 +106,19 @@ bool Participant::Withdraw(PartitionId partition, const Attempt& attempt) {
   return is_proposed;
 }
 
-void Participant::Propose(Ticket ticket, partition::Phase phase, partition::Mutation mutation) {
+bool Participant::Propose(Ticket ticket, partition::Phase phase, partition::Mutation mutation) {
   const Request& request = shard_.RequestOf(ticket);
   const PartitionId partition = request.partition;
   const Index index = shard_.Propose(partition, std::move(phase), std::move(mutation));
   if (index == 0) {
     shard_.locks.Remove(partition, {request.age, ticket});
-    return shard_.router.Wait(ticket, shard_.context.now);
+    shard_.router.Wait(ticket, shard_.context.now);
+    return false;
   }
   const bool is_new = proposed_.emplace(std::pair(partition, index), ticket).second;
   KVD_CHECK(is_new, fmt::format("entry {} is proposed once in a term", index));
   shard_.router.table().Move(ticket, Stage::kLog, shard_.context.now);
+  return true;
 }
 
 void Participant::OnApplied(const partition::Applied& applied) {
@@ -137,12 +141,13 @@ void Participant::OnOutcome(Ticket ticket, const partition::Outcome& outcome) {
 
 // Errands may be repeated, so they need not wait to learn what became of their entries.
 void Participant::OnOwnershipLost(PartitionId partition) {
+  std::vector<Ticket> unsettled;
   auto at = proposed_.lower_bound({partition, 0});
   while (at != proposed_.end() && at->first.first == partition) {
-    const Ticket ticket = at->second;
+    unsettled.push_back(at->second);
     at = proposed_.erase(at);
-    shard_.router.RouteElsewhere(ticket, shard_.context.now);
   }
+  for (const Ticket ticket : unsettled) shard_.router.RouteElsewhere(ticket, shard_.context.now);
 }
 
 void Participant::AskHome(const Ask& question) {

@@ -6,12 +6,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <utility>
 
+#include "absl/container/btree_map.h"
 #include "server/node/requests/shard_parts.h"
 #include "server/node/requests/write_executor.h"
+#include "server/node/transactions/finish_delay.h"
 
 namespace kvd::node {
 
@@ -21,7 +22,8 @@ class Participant {
   static constexpr size_t kMaxIntents = 1024;
   static constexpr uint64_t kMaxIntentBytes = uint64_t{16} << 20U;
 
-  Participant(const ShardParts& shard, WriteExecutor& writes) : shard_(shard), writes_(writes) {}
+  Participant(const ShardParts& shard, WriteExecutor& writes, FinishDelay& delay)
+      : shard_(shard), writes_(writes), delay_(delay) {}
 
   // REQUIRES, for both: the request is such an errand, and this node reigns over its partition.
   void OnPrepare(Ticket ticket, Request& request);
@@ -36,7 +38,8 @@ class Participant {
  private:
   [[nodiscard]] std::optional<Refusal> RefuseMore(const Errand& errand) const;
   void Enqueue(Ticket ticket, Index blocked_by);
-  void Propose(Ticket ticket, partition::Phase phase, partition::Mutation mutation);
+  // Returns false if the partition takes no entry now. The errand then waits to be routed again.
+  bool Propose(Ticket ticket, partition::Phase phase, partition::Mutation mutation);
   void OnOutcome(Ticket ticket, const partition::Outcome& outcome);
 
   // Refuses the waiting Prepares of the attempt. Returns whether another one is in the log.
@@ -44,7 +47,8 @@ class Participant {
 
   const ShardParts& shard_;
   WriteExecutor& writes_;
-  std::map<std::pair<PartitionId, Index>, Ticket> proposed_;  // All of the present term.
+  FinishDelay& delay_;
+  absl::btree_map<std::pair<PartitionId, Index>, Ticket> proposed_;  // All of the present term.
 };
 
 }  // namespace kvd::node

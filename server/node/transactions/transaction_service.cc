@@ -56,6 +56,7 @@ void TransactionService::OnReplicaRemoved(PartitionId partition) {
 }
 
 void TransactionService::Settle() {
+  delay_.Settle();
   for (const auto [kind, ticket] : shard_.locks.TakeTurns()) {
     if (kind == Claim::Kind::kScan) continue;  // ScanExecutor looks at its claims itself.
     const Operation& operation = shard_.RequestOf(ticket).operation;

@@ -4,6 +4,9 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
+#include <algorithm>
+#include <utility>
+
 #include "server/node/barrier/atomic_read.h"
 #include "server/node/barrier/cut.h"
 #include "server/node/barrier/holds.h"
@@ -17,6 +20,7 @@
 #include "server/node/requests/executor.h"
 #include "server/node/requests/shard_parts.h"
 #include "server/node/transactions/coordinator.h"
+#include "server/node/transactions/finish_delay.h"
 #include "server/node/transactions/finisher.h"
 #include "server/node/transactions/participant.h"
 
@@ -24,8 +28,9 @@ namespace kvd::node {
 
 class TransactionService final : public Executor {
  public:
-  TransactionService(const ShardParts& shard, WriteExecutor& writes)
-      : shard_(shard), writes_(writes) {}
+  TransactionService(const ShardParts& shard, WriteExecutor& writes,
+                     FinishDelay::IsWatched is_watched)
+      : shard_(shard), writes_(writes), delay_(shard_, std::move(is_watched)) {}
 
   // Serves an Errand.
   void Execute(Ticket ticket, Request& request) override;
@@ -35,11 +40,13 @@ class TransactionService final : public Executor {
   void OnApplied(const partition::Applied& applied);
   void OnOwnershipLost(PartitionId partition);
 
-  [[nodiscard]] bool HasWork() const { return shard_.locks.HasWork(); }
+  [[nodiscard]] bool HasWork() const { return shard_.locks.HasWork() || delay_.HasWork(); }
   void Settle();
 
   void Advance();
-  [[nodiscard]] Instant NextWakeAt() const { return is_idle() ? Instant::max() : tick_at_; }
+  [[nodiscard]] Instant NextWakeAt() const {
+    return std::min(is_idle() ? Instant::max() : tick_at_, delay_.NextWakeAt());
+  }
 
   void AddTo(Counts& counts) const;
 
@@ -60,7 +67,8 @@ class TransactionService final : public Executor {
 
   const ShardParts shard_;
   WriteExecutor& writes_;
-  Participant participant_{shard_, writes_};
+  FinishDelay delay_;
+  Participant participant_{shard_, writes_, delay_};
   Finisher finisher_{shard_};
   SnapshotMarks marks_{shard_};
   Holds holds_{shard_, marks_};

@@ -299,6 +299,12 @@ void PollExecutor::OnApplied(const partition::Applied& applied) {
   }
 }
 
+bool PollExecutor::IsAwaited(std::string_view key) const {
+  bool is_awaited = false;
+  index_.ForEach(key, [&](Ticket /*poll*/) { is_awaited = true; });
+  return is_awaited;
+}
+
 // Entry `index` is the first of the partition that may concern the poll.
 void PollExecutor::NoteChange(Ticket ticket, PartitionId partition, Index index) {
   Waiting& poll = waiting_.at(ticket);

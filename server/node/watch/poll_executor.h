@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -53,6 +54,9 @@ class PollExecutor final : public Executor {
   void OnApplied(const partition::Applied& applied);
   void OnReplicaRemoved(PartitionId partition) override;
   void OnLeaderChanged(PartitionId partition);
+
+  // Tells whether a poll is waiting for a change of `key`.
+  [[nodiscard]] bool IsAwaited(std::string_view key) const;
 
   [[nodiscard]] static bool IsOfPoll(raft::ReadId id) { return id.value / kFirstReadId == 1; }
   void OnConfirmed(const raft::ConfirmedRead& read);

@@ -22,6 +22,7 @@ kvd_test(node_test
           transactions/parts_test.cc transactions/pieces_test.cc transactions/port_test.cc
           transactions/range_check_test.cc transactions/range_rules_test.cc
           transactions/busy_range_test.cc transactions/event_log_test.cc
+          transactions/finish_delay_test.cc
           transactions/snapshot_test.cc transactions/replicated_snapshot_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)
 kvd_link_first(node_test node driver raft storage topology)
