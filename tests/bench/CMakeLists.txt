@@ -8,7 +8,7 @@ endfunction()
 
 # The target benchmarks builds all of them. The target all builds none.
 add_custom_target(benchmarks)
-foreach(folder heartbeat topology failover ranges versus instructions)
+foreach(folder heartbeat topology failover ranges versus instructions operations/cpp)
   add_subdirectory(${folder})
   get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
   add_dependencies(benchmarks ${targets})

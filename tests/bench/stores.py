@@ -98,7 +98,7 @@ def fill_etcd(address: str, keys: list[str]) -> None:
         _ask_etcd(address, "kv/txn", {"success": puts[first:first + 100]})
 
 
-def start_valkey(stack: contextlib.ExitStack) -> Store:
+def start_valkey(stack: contextlib.ExitStack, *options: str) -> Store:
     """Starts a primary and two replicas. The store's address is that of the primary."""
     folder, server = _new_folder(stack), find_valkey()
     print(output_of(server, "--version"), end="")
@@ -111,7 +111,7 @@ def start_valkey(stack: contextlib.ExitStack) -> Store:
         process = stack.enter_context(subprocess.Popen(
             [server, "--bind", host, "--port", number, "--dir", folder / number, "--logfile", "log",
              "--appendonly", "yes", "--appendfsync", "always", "--save", "",
-             "--repl-diskless-sync-delay", "0", *follows]))
+             "--repl-diskless-sync-delay", "0", *options, *follows]))
         stack.callback(process.kill)
         pids.append(process.pid)
 

@@ -69,7 +69,7 @@ class Load:
     """README.md has the protocol. After a failure, the next call starts a new process."""
 
     def __init__(self, clients: Clients, through: str, store: str, endpoints: str) -> None:
-        self._name = f"the {through} load for {store}"
+        self._name = f"the load `{through} {store}`"
         self._command = [*clients.command(through), store, endpoints]
         self._environment = os.environ | {"PYTHONPATH": str(clients.folder / "python"),
                                           "PYTHONPYCACHEPREFIX": str(MADE / "pycache")}

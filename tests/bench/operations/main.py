@@ -131,7 +131,7 @@ def measure_all(options: argparse.Namespace, rows: list[Row]) -> tuple[report.Re
     with contextlib.ExitStack() as running:
         with contextlib.redirect_stdout(sys.stderr):
             stores = start_stores(running, options, set(interfaces))
-        print("A cell has the CPU time of client+servers in microseconds, for a call, key or event.")
+        print("A cell has the CPU time of client+servers in microseconds, for a call or a key.")
         for through in interfaces:
             with contextlib.ExitStack() as stack:
                 columns = columns_of(stack, through, stores, previous, options.valkey)

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from catalog import KEYS
-from harness import Client, cpu_seconds
+from harness import cpu_seconds
 from loads import CURRENT, Load
 from stores import KvdNodes, Store, await_idle, fill_kvd, start_etcd, start_nodes, start_valkey
 
@@ -50,13 +50,7 @@ def filled_etcd(stack: contextlib.ExitStack) -> Servers:
 
 def filled_valkey(stack: contextlib.ExitStack) -> Servers:
     """The primary and its replicas never rewrite their logs, which would slow down a random row."""
-    store = start_valkey(stack)
-    with Client(store.address) as primary:
-        replicas = [f"{host}:{port}" for host, port, _ in primary("ROLE")[2]]
-    for address in (store.address, *replicas):
-        with Client(address) as server:
-            assert server("CONFIG", "SET", "auto-aof-rewrite-percentage", 0) == "OK"
-    return _filled("valkey", store)
+    return _filled("valkey", start_valkey(stack, "--auto-aof-rewrite-percentage", "0"))
 
 
 def measure_idling(stores: list[Servers], seconds: float) -> None:

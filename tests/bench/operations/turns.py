@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from catalog import PREPARATIONS, WATCHED_KEYS, Operation, Row
 from harness import cpu_seconds
-from loads import CURRENT, Clients, Load
+from loads import CURRENT, Clients, Load, LoadError
 from servers import Servers
 
 # After the last write is answered, the followers get so many seconds to apply it.
@@ -103,7 +103,10 @@ def measure(row: Row, columns: dict[str, Column], effort: Effort) -> dict[str, F
         name: [] for name, column in columns.items() if column.has(row.operation)}
     for number in range(effort.rounds):
         for name, figures in turns.items():
-            figures.append(columns[name].take_turn(row, effort.calls(row),
-                                                   effort.warm_up_calls(row, number)))
+            try:
+                figures.append(columns[name].take_turn(row, effort.calls(row),
+                                                       effort.warm_up_calls(row, number)))
+            except LoadError as error:
+                raise LoadError(f"in the column {name}, {error}") from error
     return {name: Figure._make(map(statistics.median, zip(*figures)))
             for name, figures in turns.items()}

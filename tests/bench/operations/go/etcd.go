@@ -35,7 +35,9 @@ func etcdCalls(leader string) calls {
 		must(client.Txn(ctx).Then(puts...).Commit())
 	}
 	commit := func(int) { putAll(anyKeys()) }
-	scan := func(prefix string) int { return len(must(client.Get(ctx, prefix, etcd.WithPrefix())).Kvs) }
+	scan := func(prefix string) int {
+		return len(must(client.Get(ctx, prefix, etcd.WithPrefix())).Kvs)
+	}
 	count := func(prefix string) int64 {
 		return must(client.Get(ctx, prefix, etcd.WithPrefix(), etcd.WithCountOnly())).Count
 	}

@@ -23,8 +23,9 @@ export function connect(endpoints: string): Calls {
   }
 
   async function mirror(prefix: string, lastKey: string) {
-    using copy = await client.mirror(prefix);
+    const copy = await client.mirror(prefix);
     expect(copy.get(lastKey)?.length, VALUE.length);
+    copy.close();
   }
 
   async function watch(onCaughtUp: () => void) {
