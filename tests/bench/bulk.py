@@ -19,7 +19,7 @@ import tempfile
 from pathlib import Path
 from typing import Callable
 
-from redis_port import KvdNodes, Store, await_idle, cpu_seconds
+from stores import KvdNodes, Store, await_idle, cpu_seconds
 
 LISTINGS = ("export -", "keys", "du --rate 10000000", "scan")
 CALLS = ((64, "read=100"), (64, "read=50,update=50"), (4, "read=50,update=50"),

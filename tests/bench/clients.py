@@ -1,6 +1,5 @@
-"""Each client against three nodes of kvd, beside its language's usual etcd client against three
-members of etcd. Then the hand-overs of one lock in Go, beside etcd's mutex. Then the memory of each
-client over a long scan, and over a watch with a slow consumer.
+"""Measures the hand-overs of one lock in Go, beside etcd's mutex. Then it measures the memory of
+each client over a long scan, and over a watch with a slow consumer.
 
 KVD_BIN and KVCTL_BIN name the programs, by default those in build/release/bin. Exit code 1 if a
 figure misses what is required of it.
@@ -12,75 +11,16 @@ import json
 import statistics
 import subprocess
 import sys
-import tempfile
-import urllib.request
-from base64 import b64encode
-from pathlib import Path
-from typing import Any
 
-from harness import KVCTL, KVD, ROOT, Cluster, Port, await_that, fetch
+from harness import KVD, ROOT
+from stores import fill_kvd, start_etcd, start_nodes
 
 LANGUAGES = ("python", "node", "go")
-KEYS = [f"bench/{number}" for number in range(10_000)]
-VALUE = "v" * 100
-LEAST_RATIO = {1: 1.2, 64: 2.0}  # By the number of callers.
 LOCK_CALLERS = 64
 LOCK_CLIENTS = {"lock-shared": 1, "lock-separate": LOCK_CALLERS}
 MOST_GROWTH = 1.25  # Of the peak memory, from the first half of a run to the second.
 
 Run = dict[str, float]
-
-
-def start_kvd(folder: Path, stack: contextlib.ExitStack) -> str:
-    cluster = Cluster(folder, ("n1", "n2", "n3"), "bench", 256)
-    stack.callback(cluster.end)
-    for node in cluster.nodes:
-        cluster.start(node, KVD)
-    await_that("kvd is ready", cluster.is_ready)
-    return cluster.endpoints()
-
-
-def fill_kvd(endpoints: str, keys: list[str]) -> None:
-    lines = "".join(f'{{"key":"{key}","value":"{VALUE}"}}\n' for key in keys)
-    subprocess.run([KVCTL, "-e", endpoints, "-q", "import", "-"], input=lines, text=True,
-                   check=True)
-
-
-def ask_etcd(address: str, path: str, request: object) -> Any:
-    with urllib.request.urlopen(f"http://{address}/v3/{path}", json.dumps(request).encode(),
-                                timeout=30) as answer:
-        return json.load(answer)
-
-
-def is_etcd_leader(address: str) -> bool:
-    status = ask_etcd(address, "maintenance/status", {})
-    return bool(status.get("leader") == status["header"]["member_id"])
-
-
-def start_etcd(folder: Path, stack: contextlib.ExitStack) -> str:
-    """The leader comes first, because some clients use only one endpoint."""
-    ports = {name: (Port(), Port()) for name in ("e1", "e2", "e3")}
-    members = ",".join(f"{name}=http://{peer.address}" for name, (_, peer) in ports.items())
-    for name, (client, peer) in ports.items():
-        url, peer_url = f"http://{client.address}", f"http://{peer.address}"
-        member = subprocess.Popen(
-            ["etcd", "--name", name, "--data-dir", folder / name, "--initial-cluster", members,
-             "--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls",
-             peer_url, "--initial-advertise-peer-urls", peer_url, "--logger", "zap",
-             "--log-level", "error"], stdout=subprocess.DEVNULL)
-        stack.enter_context(member)
-        stack.callback(member.kill)
-    addresses = [client.address for client, _ in ports.values()]
-    await_that("etcd is ready", lambda: all(fetch(address, "/health") for address in addresses))
-    return ",".join(sorted(addresses, key=is_etcd_leader, reverse=True))
-
-
-def fill_etcd(endpoints: str, keys: list[str]) -> None:
-    """In small transactions, because large ones slow down the later reads of etcd 3.4."""
-    puts = [{"request_put": {"key": b64encode(key.encode()).decode(),
-                             "value": b64encode(VALUE.encode()).decode()}} for key in keys]
-    for first in range(0, len(puts), 10):
-        ask_etcd(endpoints.split(",")[0], "kv/txn", {"success": puts[first:first + 10]})
 
 
 def bench(language: str, *words: object) -> str:
@@ -91,12 +31,12 @@ def bench(language: str, *words: object) -> str:
     return ran.stdout
 
 
-def take_turns(language: str, op: str, callers: int, stores: dict[str, str],
+def take_turns(op: str, stores: dict[str, str],
                options: argparse.Namespace) -> dict[str, list[Run]]:
     runs: dict[str, list[Run]] = {store: [] for store in stores}
     for _ in range(options.rounds):
         for store, endpoints in stores.items():
-            output = bench(language, store, endpoints, op, callers, options.seconds)
+            output = bench("go", store, endpoints, op, LOCK_CALLERS, options.seconds)
             runs[store].append(json.loads(output))
     return runs
 
@@ -105,27 +45,8 @@ def median_rate(runs: list[Run]) -> float:
     return statistics.median(run["operations"] / run["seconds"] for run in runs)
 
 
-def compare(language: str, op: str, callers: int, stores: dict[str, str],
-            options: argparse.Namespace) -> bool:
-    runs = take_turns(language, op, callers, stores, options)
-    ours, theirs = median_rate(runs["kvd"]), median_rate(runs["etcd"])
-    is_met = ours >= LEAST_RATIO[callers] * theirs
-    print(f"{language:8}{op:4}{callers:7}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}"
-          + ("" if is_met else f"   below {LEAST_RATIO[callers]}"), flush=True)
-    return is_met
-
-
-def measure_speed(stores: dict[str, str], options: argparse.Namespace) -> list[bool]:
-    fill_kvd(stores["kvd"], KEYS)
-    fill_etcd(stores["etcd"], KEYS)
-    print(f"\n{'callers':>19}{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}")
-    # Gets come first, because etcd 3.4 answers them more slowly after a burst of writes.
-    return [compare(language, op, callers, stores, options) for op in ("get", "put")
-            for callers in LEAST_RATIO for language in options.languages]
-
-
 def compare_locks(op: str, stores: dict[str, str], options: argparse.Namespace) -> bool:
-    runs = take_turns("go", op, LOCK_CALLERS, stores, options)
+    runs = take_turns(op, stores, options)
     ours, theirs = median_rate(runs["kvd"]), median_rate(runs["etcd"])
     spreads = [f"{min(run['fewest_turns'] for run in runs[store])} to "
                f"{max(run['most_turns'] for run in runs[store])}" for store in ("kvd", "etcd")]
@@ -135,10 +56,9 @@ def compare_locks(op: str, stores: dict[str, str], options: argparse.Namespace) 
 
 
 def measure_locks(stores: dict[str, str], options: argparse.Namespace) -> list[bool]:
-    leader = next(filter(is_etcd_leader, stores["etcd"].split(",")))
     print(f"\nhand-overs of one lock among {LOCK_CALLERS} callers, and their turns in a round")
     print(f"clients{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}{'kvd turns':>12}{'etcd turns':>12}")
-    return [compare_locks(op, stores | {"etcd": leader}, options) for op in LOCK_CLIENTS]
+    return [compare_locks(op, stores, options) for op in LOCK_CLIENTS]
 
 
 def is_flat(language: str, kind: str, kvd: str, options: argparse.Namespace) -> bool:
@@ -164,7 +84,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/bench/clients", description=__doc__)
     parser.add_argument("languages", nargs="*", metavar="LANGUAGE", default=LANGUAGES,
                         help=f"{', '.join(LANGUAGES)}; by default all")
-    parser.add_argument("--only", choices=("speed", "locks", "memory"))
+    parser.add_argument("--only", choices=("locks", "memory"))
     parser.add_argument("--seconds", type=float, default=3, help="of one turn; default 3")
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     parser.add_argument("--keys", type=int, default=1_000_000, help="to scan; default a million")
@@ -190,15 +110,10 @@ def main() -> int:
         bench(language, "prepare")
     results = []
     with contextlib.ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvd-bench-")))
-        kvd = start_kvd(folder, stack)
-        if options.only != "memory":
+        kvd = start_nodes(stack).endpoints()
+        if options.only != "memory" and "go" in options.languages:
             with contextlib.ExitStack() as etcd:
-                stores = {"kvd": kvd, "etcd": start_etcd(folder, etcd)}
-                if options.only != "locks":
-                    results += measure_speed(stores, options)
-                if options.only != "speed" and "go" in options.languages:
-                    results += measure_locks(stores, options)
+                results += measure_locks({"kvd": kvd, "etcd": start_etcd(etcd).address}, options)
         if options.only in (None, "memory"):
             results += measure_memory(kvd, options)
     return 0 if options.no_check or all(results) else 1

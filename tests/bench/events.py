@@ -1,4 +1,4 @@
-"""Measures event logs, and callers that share a range; README.md has the method.
+"""Measures event logs, and callers that share a range; versus/events/README.md has the method.
 
 The part `python` repeats the first five parts with the client for asyncio, whose one thread may
 limit the rates. All others run the C++ load, so build the target `versus` first. KVD_BIN names the
@@ -14,17 +14,14 @@ import statistics
 import string
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import AsyncIterable, Awaitable, Callable
-from pathlib import Path
 from typing import Any
 
 import kvd
-from clients import start_etcd
 from harness import ROOT
-from reads import Call, Contestant, Etcd, connect, cpu_of_one_call, medians, start_nodes
-from redis_port import Store, await_idle
+from reads import Call, Contestant, Etcd, connect, cpu_of_one_call, medians
+from stores import Store, await_idle, start_etcd, start_nodes
 
 VERSUS = ROOT / "build/release/tests/bench/versus/versus"
 PARTS = ("transactions", "appends", "latency", "catch-up", "range", "long", "python")
@@ -108,8 +105,7 @@ class PythonRows:
 
     async def appends(self) -> None:
         with contextlib.ExitStack() as stack:
-            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-            async with Etcd(start_etcd(folder, stack)).client as etcd:
+            async with Etcd(start_etcd(stack).address).client as etcd:
                 await self.print_row(
                     "per s: appends, against etcd's puts",
                     self.rate_of(lambda: self.client.append("{log}/appends", VALUE), 64),

@@ -1,19 +1,17 @@
 """Measures the default reads of many keys; README.md has the method.
 
-The part `cpu` compares the servers' CPU time with that of etcd, of plain scans and of KEYS. The
-part `redis` compares rates with Valkey, and needs redis-benchmark. The part `writers` reads a range
-while it is being written. KVD_BIN names the server, by default build/release/bin/kvd.
+The part `cpu` compares the servers' CPU time with that of plain scans and of KEYS, and a count
+beside many other keys with etcd's. The part `writers` reads a range while it is being written.
+KVD_BIN names the server, by default build/release/bin/kvd.
 """
 
 import argparse
 import asyncio
 import contextlib
-import csv
 import functools
 import json
 import random
 import statistics
-import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterable
 from pathlib import Path
@@ -21,9 +19,9 @@ from typing import Any, NamedTuple
 
 import aetcd
 import kvd.aio
-from clients import fill_etcd, fill_kvd, start_etcd
 from harness import KVCTL, KVD, Client, RespCluster, cpu_seconds
-from redis_port import KvdNodes, Store, await_idle, fill, output_of, start_valkey
+from stores import (KvdNodes, Store, await_idle, fill_etcd, fill_kvd, output_of, start_etcd,
+                    start_nodes)
 
 KEYS = [f"k/{number:05}" for number in range(10_000)]
 WRITES_PER_SECOND = 2000
@@ -35,14 +33,6 @@ Call = Callable[[], Awaitable[object]]
 class Contestant(NamedTuple):
     pids: list[int]
     call: Call
-
-
-def start_nodes(stack: contextlib.ExitStack, count: int = 3, program: Path = KVD) -> KvdNodes:
-    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvd-reads-")))
-    nodes = KvdNodes(folder, tuple(f"n{number + 1}" for number in range(count)), partitions=256)
-    stack.callback(nodes.end)
-    nodes.start_all(program)
-    return nodes
 
 
 async def connect(stack: contextlib.AsyncExitStack, nodes: RespCluster) -> Any:
@@ -70,29 +60,14 @@ async def open_mirror(client: Any, atomic: bool | None = None) -> None:
 class Etcd:
     """Does at etcd's leader what its users do in place of kvd's calls."""
 
-    def __init__(self, endpoints: str) -> None:
-        host, port = endpoints.split(",")[0].split(":")
+    def __init__(self, leader: str) -> None:
+        host, port = leader.split(":")
         self.client = aetcd.Client(host, int(port), options={"grpc.enable_http_proxy": 0})
-
-    async def read(self) -> None:
-        gets = [self.client.transactions.get(key.encode()) for key in hundred_of(KEYS)]
-        await self.client.transaction([], gets, [])
 
     async def count(self, prefix: str) -> None:
         start = prefix.encode()
         await self.client.kvstub.Range(
             aetcd.rpc.RangeRequest(key=start, range_end=start + b"\xff", count_only=True))
-
-    async def open_mirror(self) -> None:
-        prefix = prefix_of_ten().encode()
-        await self.client.get_prefix(prefix)
-        await (await self.client.watch_prefix(prefix)).cancel()
-
-
-def children_named(name: str) -> list[int]:
-    pids = Path("/proc/thread-self/children").read_text(encoding="utf-8").split()
-    return [int(pid) for pid in pids
-            if Path(f"/proc/{pid}/comm").read_text(encoding="utf-8").strip() == name]
 
 
 async def cpu_of_one_call(contestant: Contestant, callers: int, seconds: float) -> float:
@@ -125,34 +100,23 @@ def print_row(name: str, rounds: list[list[float]]) -> None:
     print(f"{name:52}{ours:9.0f}{theirs:9.0f}{ours / theirs:7.2f}", flush=True)
 
 
-async def compare(options: argparse.Namespace, name: str, ours: Contestant, theirs: Contestant,
-                  callers: int = 1) -> None:
+async def compare(options: argparse.Namespace, name: str, ours: Contestant,
+                  theirs: Contestant) -> None:
     await_idle(Store(name, "", ours.pids + theirs.pids))
-    print_row(name, [[await cpu_of_one_call(each, callers, options.seconds)
+    print_row(name, [[await cpu_of_one_call(each, 1, options.seconds)
                       for each in (ours, theirs)] for _ in range(options.rounds)])
 
 
 async def compare_with_etcd(options: argparse.Namespace, nodes: KvdNodes, client: Any) -> None:
+    fill_kvd(nodes.endpoints(), KEYS + [f"other/{number}" for number in range(300_000)])
     with contextlib.ExitStack() as stack:
-        endpoints = start_etcd(Path(stack.enter_context(tempfile.TemporaryDirectory())), stack)
-        fill_etcd(endpoints, KEYS)
-        etcd, pids = Etcd(endpoints), children_named("etcd")
-
-        async def row(name: str, ours: Call, theirs: Call, callers: int = 1) -> None:
-            await compare(options, f"{name}, against etcd", Contestant(nodes.pids(), ours),
-                          Contestant(pids, theirs), callers)
-
+        members = start_etcd(stack)
+        fill_etcd(members.address, KEYS)
+        etcd = Etcd(members.address)
         async with etcd.client:
-            for name, callers in (("16 callers", 16), ("1 caller", 1)):
-                await row(f"read of 100 keys, {name}", lambda: client.get_many(hundred_of(KEYS)),
-                          etcd.read, callers)
-            await row("count of ten keys", lambda: client.count(prefix_of_ten()),
-                      lambda: etcd.count(prefix_of_ten()))
-            await row("count of 10,000 keys", lambda: client.count("k/"), lambda: etcd.count("k/"))
-            await row("mirror of ten keys", lambda: open_mirror(client), etcd.open_mirror)
-            fill_kvd(nodes.endpoints(), [f"other/{number}" for number in range(300_000)])
-            await row("the same beside 300,000 keys in kvd", lambda: client.count("k/"),
-                      lambda: etcd.count("k/"))
+            await compare(options, "count of 10,000 keys beside 300,000, against etcd",
+                          Contestant(nodes.pids(), lambda: client.count("k/")),
+                          Contestant(members.pids, lambda: etcd.count("k/")))
 
 
 async def compare_with_plain(options: argparse.Namespace, clusters: list[KvdNodes],
@@ -185,7 +149,6 @@ async def measure_cpu(options: argparse.Namespace) -> None:
     with contextlib.ExitStack() as stack:
         nodes = start_nodes(stack)
         await compare_dbsize(options, nodes)
-        fill_kvd(nodes.endpoints(), KEYS)
         async with contextlib.AsyncExitStack() as opened:
             await compare_with_etcd(options, nodes, await connect(opened, nodes))
     with contextlib.ExitStack() as stack:
@@ -194,30 +157,6 @@ async def measure_cpu(options: argparse.Namespace) -> None:
         async with contextlib.AsyncExitStack() as opened:
             await compare_with_plain(options, clusters,
                                      [await connect(opened, nodes) for nodes in clusters])
-
-
-def redis_rate(address: str, callers: int, requests: int, pipeline: int, keys: int) -> float:
-    host, port = address.split(":")
-    command = ["MGET" if keys > 1 else "GET", *["key:__rand_int__"] * keys]
-    (row,) = csv.DictReader(output_of(
-        "redis-benchmark", "-h", host, "-p", port, "-c", callers, "-n", requests, "-P", pipeline,
-        "-r", len(KEYS), "--csv", *command).splitlines())
-    return float(row["rps"])
-
-
-def measure_redis(options: argparse.Namespace) -> None:
-    print(f"\n{'commands per s':52}{'kvd':>9}{'Valkey':>9}{'ratio':>7}")
-    with contextlib.ExitStack() as stack:
-        valkey = start_valkey(stack, Path(stack.enter_context(tempfile.TemporaryDirectory())))
-        stores = [Store("kvd", start_nodes(stack).resp("n1"), []), valkey]
-        for store in stores:
-            fill(store, len(KEYS))
-        for name, callers, requests, pipeline, keys in (
-                ("MGET of 100 keys, 16 callers", 16, 8000, 1, 100),
-                ("MGET of 100 keys, 1 caller", 1, 3000, 1, 100),
-                ("GET, 64 callers with pipelines of 16", 64, 400_000, 16, 1)):
-            print_row(name, [[redis_rate(store.address, callers, requests, pipeline, keys)
-                              for store in stores] for _ in range(options.rounds)])
 
 
 def bench_command(nodes: KvdNodes, *more: str) -> list[str]:
@@ -275,7 +214,7 @@ async def measure_writers(options: argparse.Namespace, count: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tests/bench/reads", description=__doc__)
-    parser.add_argument("--only", choices=("cpu", "redis", "writers"))
+    parser.add_argument("--only", choices=("cpu", "writers"))
     parser.add_argument("--previous", type=Path, metavar="KVD",
                         help="another kvd, which serves the plain scans and mirrors")
     parser.add_argument("--seconds", type=float, default=0.7,
@@ -286,8 +225,6 @@ def main() -> None:
         parser.error("--seconds and --rounds must be above 0")
     if options.only in (None, "cpu"):
         asyncio.run(measure_cpu(options))
-    if options.only in (None, "redis"):
-        measure_redis(options)
     if options.only in (None, "writers"):
         for count in (3, 5):
             asyncio.run(measure_writers(options, count))

@@ -27,8 +27,8 @@ from typing import Any, Callable, NamedTuple
 import due_jobs
 import libraries
 from harness import KVD, Client, Error, Word
-from redis_port import (Cycle, KvdNodes, Store, await_idle, build_cycles, cpu_seconds, output_of,
-                        run_cycles, start_valkey)
+from redis_port import Cycle, build_cycles, run_cycles
+from stores import KvdNodes, Store, await_idle, cpu_seconds, output_of, start_valkey
 
 MIB = 1 << 20
 
@@ -194,7 +194,7 @@ class Bench(contextlib.ExitStack):
     def valkey(self) -> None:
         libraries.node()
         (nodes, one), size = self._start_kvd(), self._options.elements
-        addresses, valkey = list(map(nodes.resp, nodes.nodes)), start_valkey(self, self._folder())
+        addresses, valkey = list(map(nodes.resp, nodes.nodes)), start_valkey(self)
         three = one._replace(address=",".join(addresses))
         preferring, preferred = self._start_kvd()
         preferring.prefer("n1")

@@ -1,29 +1,28 @@
 #!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
-"""Measures the port for Redis clients beside Valkey; README.md has the method.
+"""Compares settings of the port for Redis clients with its default, by rates and latencies.
 
-Needs Go, redis-benchmark, and micromamba unless VALKEY_BIN names a valkey-server. kvd is KVD_BIN,
-by default build/release/bin/kvd. The stores keep their data in TMPDIR.
+All 64 connections go to one node. In the rows `prefer`, that node owns all partitions. `strict` and
+`per_key` are the values of resp.order. tests/bench/width compares the default with Valkey.
+
+Needs Go and redis-benchmark. kvd is KVD_BIN, by default build/release/bin/kvd.
 """
 
 import argparse
 import contextlib
 import csv
 import json
-import os
 import random
 import resource
 import statistics
 import string
 import subprocess
 import sys
-import tempfile
-import time
 from base64 import b64encode
 from pathlib import Path
 from typing import NamedTuple
 
-from harness import KVD, ROOT, Client, Port, RespCluster, await_that
-from harness.reference import find_valkey
+from harness import KVD, ROOT, Client
+from stores import Store, await_idle, cpu_seconds, output_of, start_nodes
 
 HERE = Path(__file__).resolve().parent
 MADE = ROOT / "build/redis"
@@ -32,18 +31,11 @@ WRITES = {"set": b"set key:<random> <text>", "incr": b"incr counter"}
 Cycle = list[list[list[bytes]]]  # As in redis_cycles.go.
 
 
-class Store(NamedTuple):
-    name: str
-    address: str
-    pids: list[int]
-    waits: bool = False  # A write is on two disks only after WAIT 1.
-
-
 class Case(NamedTuple):
     name: str
     command: str
     pipeline: int = 1
-    clusters: tuple[str, ...] = ("strict", "preferred")
+    clusters: tuple[str, ...] = ("preferred", "strict")
 
 
 class Figure(NamedTuple):
@@ -55,73 +47,16 @@ class Figure(NamedTuple):
 
 
 CASES = (Case("GET", "get"), Case("SET", "set"),
-         Case("SET, pipelines of 16", "set", 16, ("per_key", "strict", "preferred")),
+         Case("SET, pipelines of 16", "set", 16, ("per_key", "preferred", "strict")),
          Case("INCR of one key", "incr"))
 
 
-class KvdNodes(RespCluster):
-    def pids(self) -> list[int]:
-        return [process.pid for process in self._running.values()]
-
-    def prefer(self, node: str) -> None:
-        output_of(KVD.with_name("kvctl"), "-e", self.endpoints(), "prefer", node)
-
-
-def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str, program: Path = KVD,
+def start_kvd(stack: contextlib.ExitStack, order: str, program: Path = KVD,
               prefer: bool = False) -> Store:
-    folder.mkdir()
-    nodes = KvdNodes(folder, partitions=256, settings=f"resp: {{ order: {order} }}")
-    stack.callback(nodes.end)
-    nodes.start_all(program)
+    nodes = start_nodes(stack, program=program, settings=f"resp: {{ order: {order} }}")
     if prefer:
         nodes.prefer("n1")
     return Store("kvd, prefer" if prefer else f"kvd, {order}", nodes.resp("n1"), nodes.pids())
-
-
-def start_valkey(stack: contextlib.ExitStack, folder: Path) -> Store:
-    server = find_valkey()
-    subprocess.run([server, "--version"], check=True)
-    ports, pids = [Port() for _ in range(3)], []
-    primary = ports[0].address
-    for port in ports:
-        host, number = port.address.split(":")
-        (folder / number).mkdir(parents=True)
-        follows = [] if port is ports[0] else ["--replicaof", *primary.split(":")]
-        process = stack.enter_context(subprocess.Popen(
-            [server, "--bind", host, "--port", number, "--dir", folder / number, "--logfile", "log",
-             "--appendonly", "yes", "--appendfsync", "always", "--save", "",
-             "--repl-diskless-sync-delay", "0", *follows]))
-        stack.callback(process.kill)
-        pids.append(process.pid)
-
-    def both_follow() -> bool:
-        with contextlib.suppress(ConnectionRefusedError), Client(primary) as client:
-            return client.pipeline(("SET", "counter", 0), ("WAIT", 2, 100)) == ["OK", 2]
-        return False
-
-    await_that("both replicas of Valkey follow", both_follow)
-    return Store("Valkey", primary, pids, waits=True)
-
-
-def cpu_seconds(store: Store) -> float:
-    """Of its servers, and of their children that have ended, such as rewrites of the AOF."""
-    stats = [Path(f"/proc/{pid}/stat").read_text(encoding="utf-8") for pid in store.pids]
-    ticks = sum(int(field) for stat in stats for field in stat.rsplit(")")[-1].split()[11:15])
-    return ticks / os.sysconf("SC_CLK_TCK")
-
-
-def await_idle(store: Store) -> None:
-    """Until it takes less than a fifth of a core, and for 20 s at most."""
-    for _ in range(80):
-        before = cpu_seconds(store)
-        time.sleep(0.25)
-        if cpu_seconds(store) - before < 0.05:
-            return
-
-
-def output_of(*command: object) -> str:
-    return subprocess.run(list(map(str, command)), check=True, text=True,
-                          stdout=subprocess.PIPE).stdout
 
 
 def build_cycles() -> None:
@@ -203,26 +138,23 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="default 3")
     parser.add_argument("--keys", type=int, default=100_000, help="default 100000")
     parser.add_argument("--previous", type=Path, metavar="KVD",
-                        help="compare with this program, in place of Valkey")
+                        help="add a row for this program, and give the ratios to it")
     options = parser.parse_args()
     if min(options.seconds, options.rounds, options.keys) <= 0:
         parser.error("seconds, rounds and keys must be above 0")
     build_cycles()
     with contextlib.ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        kvd = {order: start_kvd(stack, order) for order in ("strict", "per_key")}
+        kvd["preferred"] = start_kvd(stack, "strict", prefer=True)
+        previous = []
         if options.previous:
-            other = start_kvd(stack, folder / "previous", "strict", options.previous)
-            other = other._replace(name="previous")
-        else:
-            other = start_valkey(stack, folder / "valkey")
-        kvd = {order: start_kvd(stack, folder / order, order) for order in ("strict", "per_key")}
-        kvd["preferred"] = start_kvd(stack, folder / "preferred", "strict", prefer=True)
-        for store in (other, *kvd.values()):
+            previous = [start_kvd(stack, "strict", options.previous)._replace(name="previous")]
+        for store in (*kvd.values(), *previous):
             fill(store, options.keys)
             await_idle(store)
         print(f"{'':35}   ops/s  ratio  p50/ms  p99/ms  CPU/us  load/us", flush=True)
         for case in CASES:
-            compare(case, [kvd[name] for name in case.clusters] + [other], options)
+            compare(case, [kvd[name] for name in case.clusters] + previous, options)
 
 
 if __name__ == "__main__":

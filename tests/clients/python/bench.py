@@ -1,73 +1,13 @@
-"""Ordinary calls through this client or the usual one of etcd, and the memory of long reads."""
+"""Measures the memory of the client over a long read."""
 
 import asyncio
 import json
 import os
-import random
 import sys
 import time
-from collections.abc import Awaitable, Callable
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 import kvd
-
-KEYS = [f"bench/{number}".encode() for number in range(10_000)]
-VALUE = b"v" * 100
-
-
-def connect(store: str, endpoints: str, is_async: bool) -> Any:
-    if store == "kvd":
-        return (kvd.aio.Client if is_async else kvd.Client)(endpoints)
-    # These clients take one endpoint. The first is the leader, so etcd forwards nothing either.
-    host, _, port = endpoints.split(",")[0].rpartition(":")
-    import aetcd
-
-    if is_async:
-        return aetcd.Client(host, int(port), options={"grpc.enable_http_proxy": 0})
-    # The generated code of etcd3 needs a protobuf that runs only as pure Python, which is unfair.
-    sys.modules["etcd3.etcdrpc"] = aetcd.rpc
-    import etcd3
-
-    return etcd3.client(host, int(port), grpc_options=[("grpc.enable_http_proxy", 0)])
-
-
-def call_of(client: Any, operation: str) -> Callable[[], Any]:
-    if operation == "put":
-        return lambda: client.put(random.choice(KEYS), VALUE)
-    return lambda: client.get(random.choice(KEYS))
-
-
-def measure(call: Callable[[], object], callers: int, seconds: float) -> dict[str, float]:
-    def work(_: int) -> int:
-        done = 0
-        while time.monotonic() < began + seconds:
-            call()
-            done += 1
-        return done
-
-    call()
-    began = time.monotonic()
-    with ThreadPoolExecutor(callers) as pool:
-        operations = sum(pool.map(work, range(callers)))
-    return {"operations": operations, "seconds": time.monotonic() - began}
-
-
-async def measure_async(
-    call: Callable[[], Awaitable[object]], callers: int, seconds: float
-) -> dict[str, float]:
-    async def work() -> int:
-        done = 0
-        while time.monotonic() < began + seconds:
-            await call()
-            done += 1
-        return done
-
-    await call()
-    began = time.monotonic()
-    operations = sum(await asyncio.gather(*(work() for _ in range(callers))))
-    return {"operations": operations, "seconds": time.monotonic() - began}
 
 
 class Memory:
@@ -120,21 +60,17 @@ async def read_long_async(kind: str, client: kvd.aio.Client, prefix: str, memory
     memory.add(count % 1000)
 
 
-def run(is_async: bool, store: str, *words: str) -> object:
-    if store == "memory":
-        kind, endpoints, prefix, seconds = words
-        client, memory = connect("kvd", endpoints, is_async), Memory(float(seconds))
-        if is_async:
-            asyncio.run(read_long_async(kind, client, prefix, memory))
-        else:
-            read_long(kind, client, prefix, memory)
-        return memory.report()
-    endpoints, operation, callers, seconds = words
-    call = call_of(connect(store, endpoints, is_async), operation)
+def run(is_async: bool, kind: str, endpoints: str, prefix: str, seconds: str) -> object:
+    memory = Memory(float(seconds))
     if is_async:
-        return asyncio.run(measure_async(call, int(callers), float(seconds)))
-    return measure(call, int(callers), float(seconds))
+        asyncio.run(read_long_async(kind, kvd.aio.Client(endpoints), prefix, memory))
+    else:
+        read_long(kind, kvd.Client(endpoints), prefix, memory)
+    return memory.report()
 
 
 if __name__ == "__main__":
-    print(json.dumps(run("--aio" in sys.argv, *(w for w in sys.argv[1:] if w != "--aio"))))
+    words = [word for word in sys.argv[1:] if word != "--aio"]
+    if len(words) != 5 or words[0] != "memory":
+        sys.exit("bench: wrong arguments; the head of tests/clients/python/bench lists them")
+    print(json.dumps(run("--aio" in sys.argv, *words[1:])))

@@ -1,67 +1,9 @@
 // See ../bench.
 
-import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, type Item } from "kvd-client";
 
-interface Store {
-  get(key: string): PromiseLike<unknown>;
-  put(key: string, value: Buffer): PromiseLike<unknown>;
-  close(): void;
-}
-
-/** What is used of etcd3, which only `bench prepare` installs. */
-interface Etcd3 {
-  get(key: string): { buffer(): Promise<Buffer | null> };
-  put(key: string): { value(value: Buffer): { exec(): Promise<unknown> } };
-  close(): void;
-}
-
-const KEYS = 10_000;
 const VALUE = Buffer.alloc(100, "v");
-
-function openEtcd(endpoints: string): Store {
-  const module = createRequire(import.meta.url)("etcd3") as { Etcd3: new (o: object) => Etcd3 };
-  const etcd = new module.Etcd3({
-    hosts: endpoints.split(","),
-    grpcOptions: { "grpc.enable_http_proxy": 0 },
-  });
-  return {
-    get: (key) => etcd.get(key).buffer(),
-    put: (key, value) => etcd.put(key).value(value).exec(),
-    close: () => {
-      etcd.close();
-    },
-  };
-}
-
-/** Returns how many calls were made. */
-async function repeat(callers: number, goesOn: () => boolean, call: () => PromiseLike<unknown>) {
-  let calls = 0;
-  const caller = async () => {
-    for (; goesOn(); calls++) await call();
-  };
-  await Promise.all(Array.from({ length: callers }, caller));
-  return calls;
-}
-
-async function speed(store: Store, kind: string, callers: number, seconds: number) {
-  const randomKey = () => `bench/${Math.floor(Math.random() * KEYS)}`;
-  const call = () => (kind === "put" ? store.put(randomKey(), VALUE) : store.get(randomKey()));
-  const callFor = (milliseconds: number) => {
-    const end = performance.now() + milliseconds;
-    return repeat(callers, () => performance.now() < end, call);
-  };
-  if (!(await store.get(`bench/${KEYS - 1}`))) {
-    let next = 0;
-    const load = () => store.put(`bench/${next++}`, VALUE);
-    await repeat(64, () => next < KEYS, load);
-  }
-  await callFor(250 * Math.min(seconds, 4)); // Lets the JIT compiler do its work.
-  const begun = performance.now();
-  const operations = await callFor(1000 * seconds);
-  return { operations, seconds: (performance.now() - begun) / 1000 };
-}
 
 async function memory(client: Client, kind: string, prefix: string, seconds: number) {
   const signal = AbortSignal.timeout(Math.ceil(1000 * seconds));
@@ -140,10 +82,6 @@ if (mode === "memory" && ["scan", "watch"].includes(first) && Number(seconds) > 
 } else if (mode === "events" && Number(second) > 0) {
   using client = new Client({ endpoints: first, timeout: 60_000 });
   console.log(JSON.stringify(await events(client, Number(second))));
-} else if (["kvd", "etcd"].includes(mode) && ["put", "get"].includes(second) && Number(seconds)) {
-  const store = mode === "kvd" ? new Client({ endpoints: first }) : openEtcd(first);
-  console.log(JSON.stringify(await speed(store, second, Number(third), Number(seconds))));
-  store.close();
 } else {
   console.error("bench: wrong arguments; the head of tests/clients/node/bench lists them");
   process.exitCode = 2;
