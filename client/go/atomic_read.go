@@ -32,7 +32,7 @@ func (c *Client) readKeys(ctx context.Context, keys []string, mode ReadOption, o
 	if err := c.interrupted(ctx); err != nil {
 		return nil, during("read", err)
 	}
-	entries := map[string]Entry{}
+	entries := make(map[string]Entry, keysOfOneRead(keys))
 	for len(keys) > 0 {
 		values, err := c.readAtOneMoment(ctx, keys[:keysOfOneRead(keys)], omitValues)
 		if err != nil {

@@ -103,6 +103,9 @@ func (c *Client) mirror(ctx context.Context, prefix string, options MirrorOption
 	m := &Mirror{client: c, prefix: prefix, options: options, life: life, stop: stop,
 		table: newMirrorTable(), isOpen: make(chan struct{}), done: make(chan struct{})}
 	m.table.isAtomic, m.hold.table, m.syncs.waiting = isAtomic, &m.table, map[chan struct{}]int{}
+	if options.OnUpdate == nil {
+		m.table.before = nil
+	}
 	_, hasDeadline := ctx.Deadline()
 	m.awaitsCluster = hasDeadline || c.timeout < 0
 	go m.follow()

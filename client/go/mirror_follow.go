@@ -167,7 +167,7 @@ func (m *Mirror) show(opens bool, change func() []Entry) {
 		m.changes = m.table.netChanges()
 		m.options.OnUpdate(m)
 	}
-	if isNews || m.options.OnUpdate == nil {
+	if isNews && m.options.OnUpdate != nil {
 		m.changes, m.table.before = nil, map[string]Entry{}
 	}
 }

@@ -13,7 +13,10 @@ type mirrorTable struct {
 	partitions  map[uint32]map[string]bool // Lets a restart visit only its own keys.
 	unconfirmed map[string]bool            // These are gone unless they come before CaughtUp.
 	asOf        time.Time
-	before      map[string]Entry // Of the keys that were written since the last OnUpdate.
+
+	// The former entries of the keys that were written since the last OnUpdate. Nil if the mirror
+	// has no such callback.
+	before map[string]Entry
 
 	isAtomic bool
 	times    map[uint32]time.Time // By partition. Only if atomic.
@@ -131,6 +134,10 @@ func (t *mirrorTable) beginAnew() {
 
 // apply returns what has changed. A key that is gone has version 0.
 func (t *mirrorTable) apply(update Update) (changes []Entry) {
+	if len(t.keys) == 0 { // Growing step by step would cost more than filling.
+		t.keys = make(map[string]Event, len(update.Events))
+		changes = slices.Grow(changes, len(update.Events))
+	}
 	doomed := map[string]bool{} // These are gone unless a put follows.
 	for _, event := range update.Events {
 		switch event.Kind {
@@ -186,7 +193,7 @@ func (t *mirrorTable) expect(end time.Time) {
 }
 
 func (t *mirrorTable) remember(key string) {
-	if _, isKnown := t.before[key]; !isKnown {
+	if _, isKnown := t.before[key]; t.before != nil && !isKnown {
 		t.before[key] = t.keys[key].Entry
 	}
 }
@@ -211,7 +218,9 @@ func (t *mirrorTable) put(event Event, changes []Entry) []Entry {
 	}
 	t.preserve(event.Key)
 	t.expect(event.ExpiresAt)
-	delete(t.partitions[old.Partition], event.Key)
+	if exists {
+		delete(t.partitions[old.Partition], event.Key)
+	}
 	if t.partitions[event.Partition] == nil {
 		t.partitions[event.Partition] = map[string]bool{}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -158,6 +159,7 @@ func (w *watcher) receive(ctx context.Context) (update Update, err error) {
 		if err = w.stream.RecvMsg(response); err != nil {
 			break
 		}
+		open.events = slices.Grow(open.events, len(response.Events))
 		for _, event := range response.Events {
 			open.add(newEvent(event))
 		}
