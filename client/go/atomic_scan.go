@@ -26,6 +26,10 @@ const (
 	// After a page that has taken this long, the longest one might not arrive within the timeout.
 	slowPage      = 500 * time.Millisecond
 	slowPageBytes = 1 << 20
+
+	// After a scan that one longest page has completed quickly, the first pages of the client's
+	// scans are that long for this time. A repeated scan of such a range then needs no snapshot.
+	longFirstPagesFor = time.Minute
 )
 
 var errExceedsReadAhead = errors.New("the scan is too long for a snapshot that is not replicated")
@@ -65,9 +69,7 @@ func (c *Client) pagesOfCall(ctx context.Context, scan *pb.ScanRequest, limit in
 
 func (s *atomicScan) run(ctx context.Context, mode ReadOption,
 	yield func(*pb.ScanResponse, error) bool) {
-	s.request.Atomic = true
-	first, err := s.nextPage(ctx)
-	s.request.Atomic = false
+	first, err := s.firstPage(ctx)
 	switch {
 	case err != nil || first.GetAtomic() && s.isDone:
 		yield(first, err)
@@ -82,6 +84,19 @@ func (s *atomicScan) run(ctx context.Context, mode ReadOption,
 			yield(nil, err)
 		}
 	}
+}
+
+func (s *atomicScan) firstPage(ctx context.Context) (*pb.ScanResponse, error) {
+	longUntil := &s.client.longFirstPagesUntil
+	if s.request.Atomic = true; uptime() < time.Duration(longUntil.Load()) {
+		s.request.MaxBytes = mostScannedBytes
+	}
+	page, err := s.nextPage(ctx)
+	if !s.isDone || s.wasPageSlow {
+		longUntil.Store(0)
+	}
+	s.request.Atomic, s.request.MaxBytes = false, 0
+	return page, err
 }
 
 // readFromSnapshots starts again in a new snapshot for as long as nothing is delivered.
@@ -113,6 +128,9 @@ func (s *atomicScan) readFromSnapshot(ctx context.Context, isReplicated bool,
 	pages, err := s.nextPages(ctx, s.readAhead)
 	if err != nil {
 		return err
+	}
+	if s.isDone && len(pages) == 1 && !s.wasPageSlow {
+		s.client.longFirstPagesUntil.Store(int64(uptime() + longFirstPagesFor))
 	}
 	if !s.isDone {
 		if !isReplicated {

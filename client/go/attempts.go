@@ -30,7 +30,7 @@ const (
 
 // An operation is what a call sends.
 type operation struct {
-	name, key string // For errors. The key also chooses the first node, and may be empty.
+	name, key string // For errors. The key may be empty. See also routingKey.
 	request   *request
 	id        *pb.RequestId // Within request. Nil for a read.
 	isRepeat  bool          // The caller gave the id, so the write may have been applied before.
@@ -44,6 +44,34 @@ type operation struct {
 
 // writes says whether an attempt without an answer leaves the outcome unknown.
 func (op operation) writes() bool { return op.id != nil || op.request.GetTrimEvents() != nil }
+
+// routingKey returns the key whose owner should get the first attempt. It is empty if any node will
+// do. Scans of all partitions stay at one node, where concurrent ones share their work.
+func (op operation) routingKey() string {
+	if items := op.request.GetBatch().GetItems(); len(items) > 0 {
+		return string(items[0].Key)
+	}
+	if items := op.request.GetTransact().GetItems(); len(items) > 0 {
+		return string(items[0].Key)
+	}
+	if op.request.GetScan() != nil && tagOf(op.key) == "" {
+		return ""
+	}
+	return op.key
+}
+
+// firstSilenceLimit returns how much longer than usual the first attempt may stay unanswered.
+func (op operation) firstSilenceLimit() time.Duration {
+	r := op.request
+	switch {
+	case r.GetScan() != nil, op.snapshot != nil, hasRanges(r.GetTransact()),
+		len(r.GetRead().GetKeys()) > mostItems, r.GetReadEvents() != nil, r.GetTrimEvents() != nil:
+		return pageFactor * firstLimit
+	case r.GetRead().GetReserve():
+		return reserveFactor * firstLimit
+	}
+	return firstLimit
+}
 
 // attempts decides whether, where and when an operation is sent again, and how it fails.
 type attempts struct {
@@ -68,23 +96,22 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 	if err := c.interrupted(ctx); err != nil && !op.isRepeat || err == ErrClosed {
 		return nil, op.failed(err)
 	}
-	a := attempts{operation: op, client: c, began: time.Now(), deadline: c.deadline(ctx),
-		limit: firstLimit, pause: firstPause}
-	if op.request.GetScan() != nil || op.snapshot != nil || hasRanges(op.request.GetTransact()) ||
-		len(op.request.GetRead().GetKeys()) > mostItems ||
-		op.request.GetReadEvents() != nil || op.request.GetTrimEvents() != nil {
-		a.limit *= pageFactor
-	} else if op.request.GetRead().GetReserve() {
-		a.limit *= reserveFactor
-	}
+	a := c.newAttempts(op, time.Now(), c.deadline(ctx))
+	return a.finish(ctx)
+}
+
+func (c *Client) newAttempts(op operation, began, deadline time.Time) attempts {
+	a := attempts{operation: op, client: c, began: began, deadline: deadline,
+		limit: op.firstSilenceLimit(), pause: firstPause}
 	if op.id != nil {
 		a.writeBytes = proto.Size(op.request)
 	}
-	defer func() {
-		if a.hasTakenID {
-			c.ids.end(op.id, a.unanswered)
-		}
-	}()
+	return a
+}
+
+// finish makes the remaining attempts.
+func (a *attempts) finish(ctx context.Context) (*answer, error) {
+	defer a.releaseID()
 	for a.mayGoOn(ctx) {
 		at, err := a.connect(ctx)
 		if err != nil {
@@ -92,12 +119,11 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 		} else if answer, err := a.tryInWindow(ctx, at); err != nil {
 			a.onError(ctx, at, err)
 		} else {
-			a.unanswered = false
-			c.nodes.onAnswer(at, op.request, answer)
+			a.onAnswer(at, answer)
 			return answer, nil
 		}
 	}
-	return nil, op.failed(a.conclude(ctx))
+	return nil, a.failed(a.conclude(ctx))
 }
 
 func (op operation) failed(err error) error {
@@ -108,6 +134,20 @@ func (op operation) failed(err error) error {
 }
 
 func (a *attempts) ownsID() bool { return a.id != nil && !a.isRepeat }
+
+func (a *attempts) takeID() {
+	a.client.ids.begin(a.id)
+	a.hasTakenID = true
+}
+
+// releaseID must be called once, when the operation has ended.
+func (a *attempts) releaseID() {
+	if a.hasTakenID {
+		a.client.ids.end(a.id, a.unanswered)
+	}
+}
+
+func (a *attempts) isLarge() bool { return a.writeBytes > smallWriteBytes }
 
 func (a *attempts) mayGoOn(ctx context.Context) bool {
 	least := time.Duration(0)
@@ -121,7 +161,7 @@ func (a *attempts) mayGoOn(ctx context.Context) bool {
 func (a *attempts) connect(ctx context.Context) (*connection, error) {
 	isRenewal := a.name == renewal
 	if a.last == nil && !isRenewal {
-		if owner := a.client.calls.toOwner(a.key); owner != nil {
+		if owner := a.client.calls.toOwner(a.routingKey()); owner != nil {
 			return owner, nil
 		}
 	}
@@ -130,7 +170,7 @@ func (a *attempts) connect(ctx context.Context) (*connection, error) {
 	if err == nil && isRenewal {
 		return a.client.renewals.insteadOf(at), nil
 	}
-	if err != nil && len(a.passedOver) == 0 && a.client.onAttempt != nil {
+	if err != nil && len(a.passedOver) == 0 {
 		a.report(ctx, a.client.nodes.endpoints[0], began, err)
 	}
 	return at, err
@@ -138,7 +178,7 @@ func (a *attempts) connect(ctx context.Context) (*connection, error) {
 
 // tryInWindow lets a large write wait for its turn.
 func (a *attempts) tryInWindow(ctx context.Context, at *connection) (*answer, error) {
-	if a.writeBytes <= smallWriteBytes {
+	if !a.isLarge() {
 		return a.try(ctx, at)
 	}
 	slot, how := at.window.enter(a.writeBytes, a.deadline, a.unanswered, time.Now()), noFeedback
@@ -173,17 +213,21 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 		}
 	}
 	if a.ownsID() && !a.hasTakenID {
-		a.client.ids.begin(a.id)
-		a.hasTakenID = true
+		a.takeID()
 	}
 	answer, wasSent, err := at.pipeline.call(ctx, a.request, limit, a.deadline)
+	return answer, a.judge(at, answer, wasSent, err)
+}
+
+// judge returns the error of an attempt, and notes whether a write may have been applied.
+func (a *attempts) judge(at *connection, answer *answer, wasSent bool, err error) error {
 	if err == nil {
 		err = checkAnswer(a.request, answer, at.address)
 	}
 	if err != nil && a.writes() && wasSent && as[*RefusedError](err) == nil {
 		a.unanswered = true
 	}
-	return answer, err
+	return err
 }
 
 // checkAnswer keeps a faulty answer from being read as an absent key or a failed condition,
@@ -201,6 +245,11 @@ func checkAnswer(r *request, a *answer, endpoint string) error {
 		return errorf(ErrUnreachable, "%s answered something that does not fit", endpoint)
 	}
 	return nil
+}
+
+func (a *attempts) onAnswer(at *connection, answer *answer) {
+	a.unanswered = false
+	a.client.nodes.onAnswer(at, a.request, answer)
 }
 
 func (a *attempts) onError(ctx context.Context, at *connection, err error) {

@@ -11,6 +11,7 @@ package kvd
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,6 +32,7 @@ type Client struct {
 
 	acceptsParts        bool
 	renewSnapshotsEvery time.Duration
+	longFirstPagesUntil atomic.Int64 // An uptime. See longFirstPagesFor.
 
 	mu      sync.Mutex
 	watches map[*pool]int // How many watches use each pool.

@@ -4,12 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"regexp"
-	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"git.example.org/kvd.git/client/go/internal/pb"
@@ -23,7 +19,7 @@ const (
 
 // DeletePrefix deletes the keys of a prefix, which must not be empty, and returns their number.
 //
-// Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted key by key
+// Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted in batches,
 // in up to three passes. Then a key that is written meanwhile may stay, and after an error some
 // keys may be deleted. With Atomic(true) the call fails instead, and with Atomic(false) it makes
 // one pass and no transaction. It takes no other option. [Options].Timeout applies to each step.
@@ -112,52 +108,37 @@ func (c *Client) commitDeletion(ctx context.Context, deletions, checks []Item) e
 	if err != nil {
 		return op.failed(err)
 	}
-	if op.advice = "call DeletePrefix again"; len(deletions) == 0 {
+	if op.advice = deleteAgain; len(deletions) == 0 {
 		op.id = nil // The commit only checks the range, so its outcome cannot be unknown.
 	}
 	return c.commit(ctx, op, &pb.TransactRequest{Items: items, RequestId: op.id})
 }
 
-// deleteInPasses deletes the keys of plain scans one by one, until a scan finds none.
+// deleteInPasses deletes the keys of plain scans, until a scan finds none.
 func (c *Client) deleteInPasses(ctx context.Context, prefix string, passes int) (
 	deleted int, _ error) {
 	for foundKeys := true; foundKeys && passes > 0; passes-- {
 		foundKeys = false
 		counters := heldCounters{}
-		scan := &pb.ScanRequest{Prefix: []byte(prefix), Want: pb.ScanRequest_WANT_HEADS}
+		// A longer page has more keys for each batch.
+		scan := &pb.ScanRequest{Prefix: []byte(prefix), Want: pb.ScanRequest_WANT_HEADS,
+			MaxBytes: slowPageBytes}
 		for page, err := range c.pages(ctx, scan, noLimit) {
 			if err != nil {
 				return deleted, err
 			}
 			foundKeys = foundKeys || len(page.GetEntries()) > 0
-			count, err := c.DeleteMany(ctx, counters.holdBack(page))
+			count, err := c.deleteScanned(ctx, counters.holdBack(page), false)
 			if deleted += count; err != nil {
 				return deleted, err
 			}
-			count, err = c.deleteUnchanged(ctx, counters.takeDue(page))
+			count, err = c.deleteScanned(ctx, counters.takeDue(page), true)
 			if deleted += count; err != nil {
 				return deleted, err
 			}
 		}
 	}
 	return deleted, nil
-}
-
-// deleteUnchanged concurrently deletes the keys that still have these versions.
-func (c *Client) deleteUnchanged(ctx context.Context, versions map[string]uint64) (
-	deleted int, _ error) {
-	var count atomic.Int64
-	err := forEach("delete", slices.Collect(maps.Keys(versions)), func(key string) error {
-		version, err := c.Delete(ctx, key, IfVersion(versions[key]))
-		if version != 0 {
-			count.Add(1)
-		}
-		if errors.Is(err, ErrConditionFailed) {
-			return nil
-		}
-		return err
-	})
-	return int(count.Load()), err
 }
 
 // heldCounters has the scanned versions of the keys of a pass that may be counters of event logs.
@@ -172,32 +153,30 @@ const lastEventSuffix = "/99999999999999999999"
 var eventSuffix = regexp.MustCompile(`/[0-9]{20}$`)
 
 func mayBeCounter(key string) bool {
-	_, rest, _ := strings.Cut(key, "{")
-	return strings.Index(rest, "}") > 0 && !eventSuffix.MatchString(key)
+	return tagOf(key) != "" && !eventSuffix.MatchString(key)
 }
 
 // holdBack returns the keys of the page that can be deleted at once.
-func (h heldCounters) holdBack(page *pb.ScanResponse) (others []string) {
+func (h heldCounters) holdBack(page *pb.ScanResponse) (others []scannedKey) {
 	for _, entry := range page.GetEntries() {
 		if key := string(entry.Key); mayBeCounter(key) {
 			h[key] = entry.Version
 		} else {
-			others = append(others, key)
+			others = append(others, scannedKey{key, entry.Version})
 		}
 	}
 	return others
 }
 
 // takeDue returns the held keys whose events cannot be in a later page.
-func (h heldCounters) takeDue(page *pb.ScanResponse) map[string]uint64 {
+func (h heldCounters) takeDue(page *pb.ScanResponse) (due []scannedKey) {
 	var lastKey string
 	if entries := page.GetEntries(); len(entries) > 0 {
 		lastKey = string(entries[len(entries)-1].Key)
 	}
-	due := map[string]uint64{}
 	for key, version := range h {
 		if len(page.GetNext()) == 0 || lastKey >= key+lastEventSuffix {
-			due[key] = version
+			due = append(due, scannedKey{key, version})
 			delete(h, key)
 		}
 	}

@@ -25,6 +25,9 @@ var sentAs = map[string]string{"lock": "put", renewal: "touch", "unlock": "delet
 	"transaction": "transact", "settle": "transact", "follow": "events"}
 
 func (a *attempts) report(ctx context.Context, at node, began time.Time, err error) {
+	if a.client.onAttempt == nil {
+		return
+	}
 	defer func() {
 		if cause := recover(); cause != nil {
 			slog.WarnContext(ctx, "kvd: Options.OnAttempt has panicked", "cause", cause)

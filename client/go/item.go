@@ -223,15 +223,23 @@ func (i Item) size() int {
 }
 
 func (i Item) check() error {
-	switch size := len(i.value()); {
-	case i.key == "":
-		return errEmptyKey
+	switch err := checkKeyAndValue(i.key, i.value()); {
+	case err != nil:
+		return err
 	case i.err != nil:
 		return i.err
-	case size > mostValueBytes:
-		return tooLarge("value", size, mostValueBytes)
 	case i.write.GetCheck() != nil && i.isPlain() && i.write.IfVersion == nil:
 		return invalid("the check has no condition; give it one at least")
+	}
+	return nil
+}
+
+func checkKeyAndValue(key string, value []byte) error {
+	if key == "" {
+		return errEmptyKey
+	}
+	if len(value) > mostValueBytes {
+		return tooLarge("value", len(value), mostValueBytes)
 	}
 	return nil
 }

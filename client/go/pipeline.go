@@ -52,7 +52,9 @@ type flight struct {
 	queuedAt time.Time
 	sentAt   time.Time // Zero while it is queued.
 	reserves bool      // It waits for its turn, so its time says nothing about the node.
-	done     chan *answer
+	index    int       // Among the requests of its caller.
+	answer   *answer
+	done     chan<- *flight // Gets the flight once it has its answer. It never blocks.
 }
 
 func openPipeline(on *connection) (*pipeline, error) {
@@ -77,33 +79,64 @@ func (p *pipeline) extend(limit time.Duration) time.Duration {
 // call makes one attempt, which it gives up after a silence of limit. wasSent says whether the node
 // may have received an attempt that has failed.
 func (p *pipeline) call(ctx context.Context, r *request, limit time.Duration, deadline time.Time) (
-	_ *answer, wasSent bool, _ error) {
-	f, err := p.enqueue(r, deadline)
-	if err != nil {
-		return nil, false, err
+	result *answer, wasSent bool, err error) {
+	end := func(_ int, a *answer, sent bool, why error) { result, wasSent, err = a, sent, why }
+	p.callEach(ctx, []*request{r}, limit, deadline, end)
+	return result, wasSent, err
+}
+
+// callEach is like call for several requests, which share a message and a timer. It calls end once
+// for each request, as soon as its attempt has ended, and returns after the last.
+func (p *pipeline) callEach(ctx context.Context, requests []*request, limit time.Duration,
+	deadline time.Time, end func(index int, a *answer, wasSent bool, err error)) {
+	now, done := time.Now(), make(chan *flight, len(requests))
+	flights := make([]flight, 0, len(requests))
+	for index, r := range requests {
+		if encoded, err := p.encode(r, deadline.Sub(now)); err != nil {
+			end(index, nil, false, err)
+		} else {
+			flights = append(flights, flight{tag: r.Tag, encoded: encoded, queuedAt: now,
+				reserves: r.GetRead().GetReserve(), index: index, done: done})
+		}
 	}
-	timer := time.NewTimer(min(limit, deadline.Sub(f.queuedAt)))
+	p.enqueue(flights)
+	timer := time.NewTimer(min(limit, deadline.Sub(now)))
 	defer timer.Stop()
-	for err == nil {
+	open := len(flights)
+	onAnswered := func(f *flight) {
+		a, wasSent, err := p.unpack(f.answer)
+		end(f.index, a, wasSent, err)
+		open--
+	}
+	var err error
+	for open > 0 && err == nil {
 		select {
-		case a := <-f.done:
-			return p.unpack(a)
+		case f := <-done:
+			onAnswered(f)
 		case <-p.on.life.Done():
 			err = context.Cause(p.on.life)
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-timer.C:
-			if left := min(p.patience(f, limit), time.Until(deadline)); left > 0 {
+			if len(done) > 0 { // It is end that was slow, not the node.
+				timer.Reset(0)
+			} else if left := min(p.patience(flights, limit), time.Until(deadline)); left > 0 {
 				timer.Reset(left)
 			} else {
 				err = silence(p.on.address)
 			}
 		}
 	}
-	if !p.withdraw(f, limit) {
-		return p.unpack(<-f.done)
+	if err == nil {
+		return
 	}
-	return nil, !f.sentAt.IsZero(), err
+	for _, f := range p.withdraw(flights, limit) {
+		end(f.index, nil, !f.sentAt.IsZero(), err)
+		open--
+	}
+	for open > 0 {
+		onAnswered(<-done)
+	}
 }
 
 func (p *pipeline) unpack(a *answer) (*answer, bool, error) {
@@ -113,39 +146,44 @@ func (p *pipeline) unpack(a *answer) (*answer, bool, error) {
 	return a, true, nil
 }
 
-// enqueue encodes the request at once, so nothing reads the caller's bytes after its call.
-func (p *pipeline) enqueue(r *request, deadline time.Time) (*flight, error) {
-	f := &flight{tag: p.tags.Add(1), queuedAt: time.Now(), done: make(chan *answer, 1),
-		reserves: r.GetRead().GetReserve()}
-	r.Tag = f.tag
-	r.TimeoutMs = uint32(min(max(deadline.Sub(f.queuedAt), time.Millisecond), time.Hour) / 1e6)
-	var err error
-	if f.encoded, err = proto.Marshal(&pb.PipelineRequest{Operations: []*request{r}}); err != nil {
+// encode gives the request its tag. Nothing reads the caller's bytes afterwards.
+func (p *pipeline) encode(r *request, timeout time.Duration) ([]byte, error) {
+	r.Tag = p.tags.Add(1)
+	r.TimeoutMs = uint32(min(max(timeout, time.Millisecond), time.Hour) / 1e6)
+	encoded, err := proto.Marshal(&pb.PipelineRequest{Operations: []*request{r}})
+	if err != nil {
 		return nil, invalid("encode the request: %w", err)
 	}
-	if len(f.encoded) > mostMessageBytes {
-		return nil, tooLarge("request", len(f.encoded), mostMessageBytes)
+	if len(encoded) > mostMessageBytes {
+		return nil, tooLarge("request", len(encoded), mostMessageBytes)
 	}
+	return encoded, nil
+}
+
+func (p *pipeline) enqueue(flights []flight) {
 	p.mu.Lock()
-	p.open[f.tag] = f
-	p.queue = append(p.queue, f)
+	for i := range flights {
+		p.open[flights[i].tag] = &flights[i]
+		p.queue = append(p.queue, &flights[i])
+	}
 	p.mu.Unlock()
 	select {
 	case p.hasQueued <- struct{}{}:
 	default:
 	}
-	return f, nil
 }
 
-// patience returns how much longer a flight may take. A busy node answers late, so a flight is lost
-// only if the whole stream is silent, or if one that was sent much later is answered.
-func (p *pipeline) patience(f *flight, limit time.Duration) time.Duration {
+// patience returns how much longer the flights of one caller may take. A busy node answers late, so
+// they are lost only if the whole stream is silent, or if one that was sent much later than the
+// last of them is answered.
+func (p *pipeline) patience(flights []flight, limit time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !f.sentAt.IsZero() && p.answered.Sub(f.sentAt) >= limit {
+	last := &flights[len(flights)-1]
+	if !last.sentAt.IsZero() && p.answered.Sub(last.sentAt) >= limit {
 		return 0
 	}
-	left := limit - min(time.Since(f.queuedAt), time.Since(p.heardAt))
+	left := limit - min(time.Since(last.queuedAt), time.Since(p.heardAt))
 	if left <= 0 {
 		p.onSilence()
 	}
@@ -158,18 +196,22 @@ func (p *pipeline) onSilence() {
 	}
 }
 
-// withdraw returns false if the flight was answered meanwhile. The silence adds up over flights, so
-// that calls with deadlines below limit leave a frozen node too.
-func (p *pipeline) withdraw(f *flight, limit time.Duration) bool {
+// withdraw gives up the flights that have no answer yet, and returns them. The silence adds up over
+// flights, so that calls with deadlines below limit leave a frozen node too.
+func (p *pipeline) withdraw(flights []flight, limit time.Duration) (unanswered []*flight) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.owedAt.IsZero() && time.Since(p.owedAt) >= limit {
 		p.onSilence()
 	}
-	_, isOpen := p.open[f.tag]
-	delete(p.open, f.tag)
+	for i := range flights {
+		if f := p.open[flights[i].tag]; f != nil {
+			delete(p.open, f.tag)
+			unanswered = append(unanswered, f)
+		}
+	}
 	p.closeIfDrained()
-	return isOpen
+	return unanswered
 }
 
 // retire keeps new operations away, and closes the connection after the last open one.
@@ -279,7 +321,8 @@ func (p *pipeline) deliver(answers []*answer) {
 			took, usual := int64(p.heardAt.Sub(f.sentAt)), p.usual.Load()
 			p.usual.Store(min(took, usual+(took-usual)/16))
 		}
-		f.done <- a
+		f.answer = a
+		f.done <- f
 	}
 	p.closeIfDrained()
 }

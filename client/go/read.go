@@ -127,10 +127,7 @@ func (c *Client) checkParts(entry Entry, omitsValues bool) error {
 
 // get also returns a key with parts.
 func (c *Client) get(ctx context.Context, key string, options ...ReadOption) (Entry, error) {
-	get := &pb.GetRequest{Key: []byte(key), Consistency: consistency(options),
-		OmitValue: slices.Contains(options, OmitValues), AcceptsParts: true}
-	op := operation{name: "get", key: key,
-		request: &request{Request: &pb.PipelineRequest_Operation_Get{Get: get}}}
+	op := newGet(key, options)
 	if key == "" {
 		return Entry{}, op.failed(errEmptyKey)
 	}
@@ -142,6 +139,13 @@ func (c *Client) get(ctx context.Context, key string, options ...ReadOption) (En
 		return Entry{}, ErrNotFound
 	}
 	return newEntry(key, answer.GetGet()), nil
+}
+
+func newGet(key string, options []ReadOption) operation {
+	get := &pb.GetRequest{Key: []byte(key), Consistency: consistency(options),
+		OmitValue: slices.Contains(options, OmitValues), AcceptsParts: true}
+	return operation{name: "get", key: key,
+		request: &request{Request: &pb.PipelineRequest_Operation_Get{Get: get}}}
 }
 
 // distinct returns the keys of all lists in order, each once.
@@ -165,6 +169,7 @@ func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) 
 	case slices.Contains(keys, ""):
 		return nil, op.failed(errEmptyKey)
 	}
+	read.Keys = make([][]byte, 0, len(keys))
 	for _, key := range keys {
 		read.Keys = append(read.Keys, []byte(key))
 	}

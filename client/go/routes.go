@@ -2,9 +2,11 @@ package kvd
 
 import (
 	"cmp"
+	"context"
 	"math/bits"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -41,12 +43,20 @@ func (r *routes) partitionOf(key string) (_ uint32, isKnown bool) {
 	if r == nil || len(r.owners) == 0 || key == "" {
 		return 0, false
 	}
-	_, rest, _ := strings.Cut(key, "{")
-	if tag, _, isClosed := strings.Cut(rest, "}"); r.hasTags && isClosed && tag != "" {
+	if tag := tagOf(key); r.hasTags && tag != "" {
 		key = tag
 	}
 	partition, _ := bits.Mul64(xxh3.HashString(key), uint64(len(r.owners))) // Top bits.
 	return uint32(partition), true
+}
+
+// tagOf returns the bytes between the first "{" of a key and the next "}". They may be empty.
+func tagOf(key string) string {
+	_, rest, _ := strings.Cut(key, "{")
+	if tag, _, isClosed := strings.Cut(rest, "}"); isClosed {
+		return tag
+	}
+	return ""
 }
 
 func (r *routes) learn(served *pb.Served) {
@@ -73,6 +83,19 @@ func (n *nodes) onAnswer(at *connection, r *request, a *answer) {
 		n.avoided.Delete(served.Owner)
 		n.routes.Load().learn(served)
 	}
+}
+
+// routes asks for the ring if the client has none yet. It returns nil if no node tells it.
+func (p *pool) routes(ctx context.Context, deadline time.Time) *routes {
+	if p.nodes.routes.Load() == nil {
+		if c, err := p.connect(ctx, deadline, nil); err == nil {
+			ctx, cancel := context.WithTimeout(ctx,
+				min(c.pipeline.extend(firstLimit), time.Until(deadline)))
+			defer cancel()
+			c.learnMembers(ctx, p.nodes)
+		}
+	}
+	return p.nodes.routes.Load()
 }
 
 // toOwner returns the connection to the owner of a key, if that is one of the endpoints and not

@@ -52,9 +52,10 @@ func (r Range) encode() *pb.KeyRange {
 // Scan yields the keys of a range in byte order, as they were at one moment. An error is the last
 // thing that it yields. [Options].Timeout applies to each page.
 //
-// A range of more than 10,000 keys or 1 MiB is read from a snapshot, and about 4 MiB are read
-// before the first key is yielded, so give a [Limit] if you need only a few. A longer scan keeps
-// its snapshot until the loop ends, and fails with [ReasonNotFound] if that is lost. See [Atomic].
+// A range of more than 10,000 keys or 1 MiB may be read from a snapshot, and about 4 MiB are
+// read before the first key is yielded, so give a [Limit] if you need only a few. A longer scan
+// keeps its snapshot until the loop ends, and fails with [ReasonNotFound] if that is lost. See
+// [Atomic].
 func (c *Client) Scan(ctx context.Context, r Range, options ...ReadOption) iter.Seq2[Entry, error] {
 	return c.scan(ctx, nil, r, options)
 }

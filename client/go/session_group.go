@@ -289,9 +289,7 @@ func (g *sessionGroup) settle(ctx context.Context) error {
 			keys = append(keys, item.key)
 		}
 	}
-	entries, err := getEach(keys, func(key string) (Entry, error) {
-		return g.session.client.get(ctx, key)
-	})
+	entries, err := g.session.client.getEach(ctx, keys, nil)
 	if err != nil && !hasReason(err, ReasonPermissionDenied, ReasonKeyTooLarge) {
 		return err
 	}
