@@ -10,7 +10,7 @@ export interface Any {
 }
 
 function createBaseAny(): Any {
-  return { typeUrl: "", value: Buffer.alloc(0) };
+  return { typeUrl: "", value: EMPTY };
 }
 
 export const Any: MessageFns<Any> = {
@@ -70,3 +70,5 @@ interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
 }
+
+const EMPTY: Buffer = Buffer.alloc(0);

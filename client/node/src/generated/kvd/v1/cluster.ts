@@ -234,8 +234,8 @@ function createBasePingResponse(): PingResponse {
   return {
     cluster: "",
     node: "",
-    clusterId: Buffer.alloc(0),
-    nodeUuid: Buffer.alloc(0),
+    clusterId: EMPTY,
+    nodeUuid: EMPTY,
     version: "",
     featureLevel: 0,
     base: 0n,
@@ -354,7 +354,7 @@ export const PingResponse: MessageFns<PingResponse> = {
 };
 
 function createBaseGetStatusRequest(): GetStatusRequest {
-  return { checkPaths: false, padding: Buffer.alloc(0) };
+  return { checkPaths: false, padding: EMPTY };
 }
 
 export const GetStatusRequest: MessageFns<GetStatusRequest> = {
@@ -413,7 +413,7 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
 function createBaseGetStatusResponse(): GetStatusResponse {
   return {
     cluster: "",
-    clusterId: Buffer.alloc(0),
+    clusterId: EMPTY,
     epoch: 0n,
     partitions: 0,
     replication: 0,
@@ -843,7 +843,7 @@ export const CutLink: MessageFns<CutLink> = {
 };
 
 function createBaseStandby(): Standby {
-  return { prefix: Buffer.alloc(0), copyId: 0n, source: Buffer.alloc(0), sourceName: Buffer.alloc(0), promoted: false };
+  return { prefix: EMPTY, copyId: 0n, source: EMPTY, sourceName: EMPTY, promoted: false };
 }
 
 export const Standby: MessageFns<Standby> = {
@@ -1029,7 +1029,7 @@ export const Traffic: MessageFns<Traffic> = {
 function createBaseNodeStatus(): NodeStatus {
   return {
     name: "",
-    uuid: Buffer.alloc(0),
+    uuid: EMPTY,
     address: "",
     peerAddress: "",
     zone: "",
@@ -1998,7 +1998,7 @@ export const GetRingRequest: MessageFns<GetRingRequest> = {
 function createBaseGetRingResponse(): GetRingResponse {
   return {
     cluster: "",
-    clusterId: Buffer.alloc(0),
+    clusterId: EMPTY,
     epoch: 0n,
     replication: 0,
     nodes: [],
@@ -2158,7 +2158,7 @@ export const GetRingResponse: MessageFns<GetRingResponse> = {
 };
 
 function createBaseRingNode(): RingNode {
-  return { name: "", uuid: Buffer.alloc(0), address: "", zone: "", state: 0, silentMs: 0n };
+  return { name: "", uuid: EMPTY, address: "", zone: "", state: 0, silentMs: 0n };
 }
 
 export const RingNode: MessageFns<RingNode> = {
@@ -2375,3 +2375,5 @@ interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
 }
+
+const EMPTY: Buffer = Buffer.alloc(0);

@@ -626,7 +626,7 @@ export const Served: MessageFns<Served> = {
 };
 
 function createBaseGetRequest(): GetRequest {
-  return { key: Buffer.alloc(0), omitValue: false, consistency: 0, acceptsParts: false };
+  return { key: EMPTY, omitValue: false, consistency: 0, acceptsParts: false };
 }
 
 export const GetRequest: MessageFns<GetRequest> = {
@@ -707,7 +707,7 @@ export const GetRequest: MessageFns<GetRequest> = {
 function createBaseGetResponse(): GetResponse {
   return {
     found: false,
-    value: Buffer.alloc(0),
+    value: EMPTY,
     version: 0n,
     stalenessMs: undefined,
     expiresInMs: undefined,
@@ -849,7 +849,7 @@ export const GetResponse: MessageFns<GetResponse> = {
 };
 
 function createBasePutRequest(): PutRequest {
-  return { key: Buffer.alloc(0), value: Buffer.alloc(0), requestId: undefined, ifVersion: undefined };
+  return { key: EMPTY, value: EMPTY, requestId: undefined, ifVersion: undefined };
 }
 
 export const PutRequest: MessageFns<PutRequest> = {
@@ -1016,7 +1016,7 @@ export const PutResponse: MessageFns<PutResponse> = {
 };
 
 function createBaseDeleteRequest(): DeleteRequest {
-  return { key: Buffer.alloc(0), requestId: undefined, ifVersion: undefined };
+  return { key: EMPTY, requestId: undefined, ifVersion: undefined };
 }
 
 export const DeleteRequest: MessageFns<DeleteRequest> = {
@@ -1183,7 +1183,7 @@ export const DeleteResponse: MessageFns<DeleteResponse> = {
 };
 
 function createBaseIncrementRequest(): IncrementRequest {
-  return { key: Buffer.alloc(0), by: undefined, requestId: undefined };
+  return { key: EMPTY, by: undefined, requestId: undefined };
 }
 
 export const IncrementRequest: MessageFns<IncrementRequest> = {
@@ -1616,7 +1616,7 @@ export const KeyWrite: MessageFns<KeyWrite> = {
 };
 
 function createBaseKeyWrite_Put(): KeyWrite_Put {
-  return { value: Buffer.alloc(0) };
+  return { value: EMPTY };
 }
 
 export const KeyWrite_Put: MessageFns<KeyWrite_Put> = {
@@ -1827,7 +1827,7 @@ export const KeyWrite_Check: MessageFns<KeyWrite_Check> = {
 };
 
 function createBaseKeyWrite_Edit(): KeyWrite_Edit {
-  return { value: Buffer.alloc(0), parts: [], keepParts: undefined, draft: undefined };
+  return { value: EMPTY, parts: [], keepParts: undefined, draft: undefined };
 }
 
 export const KeyWrite_Edit: MessageFns<KeyWrite_Edit> = {
@@ -2015,7 +2015,7 @@ export const KeyWrite_Append: MessageFns<KeyWrite_Append> = {
 };
 
 function createBaseWriteRequest(): WriteRequest {
-  return { key: Buffer.alloc(0), write: undefined, requestId: undefined };
+  return { key: EMPTY, write: undefined, requestId: undefined };
 }
 
 export const WriteRequest: MessageFns<WriteRequest> = {
@@ -2196,7 +2196,7 @@ export const WriteResponse: MessageFns<WriteResponse> = {
 };
 
 function createBaseKeyRange(): KeyRange {
-  return { prefix: Buffer.alloc(0), start: Buffer.alloc(0), end: Buffer.alloc(0) };
+  return { prefix: EMPTY, start: EMPTY, end: EMPTY };
 }
 
 export const KeyRange: MessageFns<KeyRange> = {
@@ -2322,7 +2322,7 @@ export const RangeCheck: MessageFns<RangeCheck> = {
 
 function createBaseBatchItem(): BatchItem {
   return {
-    key: Buffer.alloc(0),
+    key: EMPTY,
     put: undefined,
     delete: undefined,
     write: undefined,
@@ -2432,7 +2432,7 @@ export const BatchItem: MessageFns<BatchItem> = {
 };
 
 function createBaseBatchItem_Put(): BatchItem_Put {
-  return { value: Buffer.alloc(0) };
+  return { value: EMPTY };
 }
 
 export const BatchItem_Put: MessageFns<BatchItem_Put> = {
@@ -2574,7 +2574,7 @@ function createBaseBatchResponse(): BatchResponse {
     version: 0n,
     written: false,
     actualVersion: undefined,
-    failedKey: Buffer.alloc(0),
+    failedKey: EMPTY,
     positions: [],
     served: undefined,
   };
@@ -2701,7 +2701,7 @@ export const BatchResponse: MessageFns<BatchResponse> = {
 };
 
 function createBaseTransactRequest(): TransactRequest {
-  return { items: [], requestId: undefined, reservation: Buffer.alloc(0) };
+  return { items: [], requestId: undefined, reservation: EMPTY };
 }
 
 export const TransactRequest: MessageFns<TransactRequest> = {
@@ -2772,7 +2772,7 @@ function createBaseTransactResponse(): TransactResponse {
   return {
     written: false,
     actualVersion: undefined,
-    failedKey: Buffer.alloc(0),
+    failedKey: EMPTY,
     rangeFailed: false,
     positions: [],
     served: undefined,
@@ -2901,10 +2901,10 @@ function createBaseReadRequest(): ReadRequest {
     keys: [],
     omitValues: false,
     reserve: false,
-    reservation: Buffer.alloc(0),
+    reservation: EMPTY,
     acceptsParts: false,
     acceptsPieces: false,
-    snapshot: Buffer.alloc(0),
+    snapshot: EMPTY,
     ranges: [],
     excludesWriters: false,
   };
@@ -3041,7 +3041,7 @@ export const ReadRequest: MessageFns<ReadRequest> = {
 };
 
 function createBaseReadResponse(): ReadResponse {
-  return { values: [], reservation: Buffer.alloc(0), contended: false, snapshot: Buffer.alloc(0) };
+  return { values: [], reservation: EMPTY, contended: false, snapshot: EMPTY };
 }
 
 export const ReadResponse: MessageFns<ReadResponse> = {
@@ -3120,7 +3120,7 @@ export const ReadResponse: MessageFns<ReadResponse> = {
 };
 
 function createBaseReadEventsRequest(): ReadEventsRequest {
-  return { log: Buffer.alloc(0), after: undefined, limit: 0, maxBytes: 0 };
+  return { log: EMPTY, after: undefined, limit: 0, maxBytes: 0 };
 }
 
 export const ReadEventsRequest: MessageFns<ReadEventsRequest> = {
@@ -3276,7 +3276,7 @@ export const ReadEventsResponse: MessageFns<ReadEventsResponse> = {
 };
 
 function createBaseTrimEventsRequest(): TrimEventsRequest {
-  return { log: Buffer.alloc(0), through: 0n, from: 0n };
+  return { log: EMPTY, through: 0n, from: 0n };
 }
 
 export const TrimEventsRequest: MessageFns<TrimEventsRequest> = {
@@ -3568,7 +3568,7 @@ export const CutResponse_State: MessageFns<CutResponse_State> = {
 };
 
 function createBaseSnapshotRequest(): SnapshotRequest {
-  return { ranges: [], release: Buffer.alloc(0), replicated: false, renew: Buffer.alloc(0) };
+  return { ranges: [], release: EMPTY, replicated: false, renew: EMPTY };
 }
 
 export const SnapshotRequest: MessageFns<SnapshotRequest> = {
@@ -3647,7 +3647,7 @@ export const SnapshotRequest: MessageFns<SnapshotRequest> = {
 };
 
 function createBaseSnapshotResponse(): SnapshotResponse {
-  return { token: Buffer.alloc(0) };
+  return { token: EMPTY };
 }
 
 export const SnapshotResponse: MessageFns<SnapshotResponse> = {
@@ -3694,10 +3694,10 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
 
 function createBaseScanRequest(): ScanRequest {
   return {
-    prefix: Buffer.alloc(0),
-    start: Buffer.alloc(0),
-    end: Buffer.alloc(0),
-    after: Buffer.alloc(0),
+    prefix: EMPTY,
+    start: EMPTY,
+    end: EMPTY,
+    after: EMPTY,
     limit: 0,
     maxBytes: 0,
     want: 0,
@@ -3705,7 +3705,7 @@ function createBaseScanRequest(): ScanRequest {
     partition: undefined,
     reverse: false,
     acceptsParts: false,
-    snapshot: Buffer.alloc(0),
+    snapshot: EMPTY,
     wantStamp: false,
     atomic: false,
   };
@@ -3900,9 +3900,9 @@ function createBaseScanResponse(): ScanResponse {
   return {
     entries: [],
     count: 0n,
-    next: Buffer.alloc(0),
+    next: EMPTY,
     reverse: false,
-    stamp: Buffer.alloc(0),
+    stamp: EMPTY,
     ofSnapshot: false,
     atomic: false,
   };
@@ -4021,8 +4021,8 @@ export const ScanResponse: MessageFns<ScanResponse> = {
 
 function createBaseScanResponse_Entry(): ScanResponse_Entry {
   return {
-    key: Buffer.alloc(0),
-    value: Buffer.alloc(0),
+    key: EMPTY,
+    value: EMPTY,
     version: 0n,
     valueBytes: 0n,
     expiresInMs: undefined,
@@ -4169,11 +4169,11 @@ export const ScanResponse_Entry: MessageFns<ScanResponse_Entry> = {
 function createBaseReadPartitionRequest(): ReadPartitionRequest {
   return {
     partition: 0,
-    prefix: Buffer.alloc(0),
+    prefix: EMPTY,
     known: 0n,
-    after: Buffer.alloc(0),
+    after: EMPTY,
     maxBytes: 0,
-    cut: Buffer.alloc(0),
+    cut: EMPTY,
     acceptsParts: false,
   };
 }
@@ -4290,7 +4290,7 @@ export const ReadPartitionRequest: MessageFns<ReadPartitionRequest> = {
 };
 
 function createBaseReadPartitionResponse(): ReadPartitionResponse {
-  return { entries: [], index: 0n, next: Buffer.alloc(0), hasTransactions: false };
+  return { entries: [], index: 0n, next: EMPTY, hasTransactions: false };
 }
 
 export const ReadPartitionResponse: MessageFns<ReadPartitionResponse> = {
@@ -4372,7 +4372,7 @@ export const ReadPartitionResponse: MessageFns<ReadPartitionResponse> = {
 };
 
 function createBaseReadPartsRequest(): ReadPartsRequest {
-  return { key: Buffer.alloc(0), since: 0n, after: Buffer.alloc(0), maxBytes: 0, index: 0n, cut: Buffer.alloc(0) };
+  return { key: EMPTY, since: 0n, after: EMPTY, maxBytes: 0, index: 0n, cut: EMPTY };
 }
 
 export const ReadPartsRequest: MessageFns<ReadPartsRequest> = {
@@ -4479,7 +4479,7 @@ export const ReadPartsRequest: MessageFns<ReadPartsRequest> = {
 };
 
 function createBaseReadPartsResponse(): ReadPartsResponse {
-  return { entry: undefined, parts: [], isDifference: false, totalParts: 0n, totalBytes: 0n, next: Buffer.alloc(0) };
+  return { entry: undefined, parts: [], isDifference: false, totalParts: 0n, totalBytes: 0n, next: EMPTY };
 }
 
 export const ReadPartsResponse: MessageFns<ReadPartsResponse> = {
@@ -4587,10 +4587,10 @@ export const ReadPartsResponse: MessageFns<ReadPartsResponse> = {
 
 function createBaseWatchRequest(): WatchRequest {
   return {
-    prefix: Buffer.alloc(0),
+    prefix: EMPTY,
     from: 0,
-    resume: Buffer.alloc(0),
-    key: Buffer.alloc(0),
+    resume: EMPTY,
+    key: EMPTY,
     omitValues: false,
     progressMs: 0,
     strict: false,
@@ -4769,14 +4769,14 @@ function createBaseWatchResponse(): WatchResponse {
   return {
     events: [],
     more: false,
-    resume: Buffer.alloc(0),
+    resume: EMPTY,
     caughtUp: false,
     asOfMs: 0n,
-    clusterId: Buffer.alloc(0),
+    clusterId: EMPTY,
     strict: false,
     atomic: false,
     timesMs: {},
-    snapshot: Buffer.alloc(0),
+    snapshot: EMPTY,
   };
 }
 
@@ -4930,13 +4930,13 @@ export const WatchResponse: MessageFns<WatchResponse> = {
 function createBaseWatchResponse_Event(): WatchResponse_Event {
   return {
     kind: 0,
-    key: Buffer.alloc(0),
-    value: Buffer.alloc(0),
+    key: EMPTY,
+    value: EMPTY,
     version: 0n,
     expiresAtMs: undefined,
     partition: 0,
     catchingUp: false,
-    end: Buffer.alloc(0),
+    end: EMPTY,
     hasParts: false,
     renewal: false,
   };
@@ -5635,3 +5635,5 @@ interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
 }
+
+const EMPTY: Buffer = Buffer.alloc(0);
