@@ -1,16 +1,23 @@
 // Reads a range that exceeds one atomic page, so that all its pages show one state.
 // proto/README.md has the rules, under "Scanning".
 
+import { now } from "./budget";
 import { RefusedError } from "./errors";
 import type { ScanResponse } from "./generated/kvd/v1/kv";
 import { OwnedSnapshot, RestartBudget, isLost } from "./owned-snapshot";
-import type { Pager } from "./pager";
+import { MAX_PAGE_BYTES, MAX_PAGE_KEYS, type Pager } from "./pager";
 
 /** How many bytes a scan reads from its snapshot before it delivers the first key. */
 export const READ_AHEAD = 4 << 20;
 
 /** After a longer first page, reading ahead twice would cost more than a replicated snapshot. */
 const MANY_KEYS = 1000;
+
+/**
+ * After a scan that one longest page has completed quickly, the first pages of the client's scans
+ * are that long for this time. A repeated scan of such a range then needs no snapshot.
+ */
+const LONG_FIRST_PAGES_FOR = 60_000;
 
 /** About what an entry takes beside its key and its value. */
 const ENTRY_BYTES = 32;
@@ -20,6 +27,17 @@ interface Beginning {
   snapshot: OwnedSnapshot;
   pager: Pager;
   pages: ScanResponse[];
+}
+
+/** Asks for a page that shows one state, and that may complete the call. */
+export async function firstPage(pager: Pager): Promise<ScanResponse> {
+  const { engine } = pager.scan;
+  const maxBytes = now() < engine.longFirstPagesUntil ? MAX_PAGE_BYTES : 0;
+  try {
+    return await pager.next({ atomic: true, limit: MAX_PAGE_KEYS, maxBytes });
+  } finally {
+    if (!pager.isDone || pager.wasPageSlow) engine.longFirstPagesUntil = 0;
+  }
 }
 
 /** Reads the scan of `discarded` again, from a snapshot. Its first page had `firstKeys` keys. */
@@ -59,6 +77,9 @@ async function begin(pager: Pager, readAhead: number, replicated: boolean): Prom
     pager = pager.restartedIn(snapshot.token);
     try {
       const pages = await readPages(pager, readAhead);
+      if (pager.isDone && pages.length === 1 && !pager.wasPageSlow) {
+        engine.longFirstPagesUntil = now() + LONG_FIRST_PAGES_FOR;
+      }
       if (pager.isDone || replicated) return { snapshot, pager, pages };
       await snapshot.release();
       readAhead = 1; // The scan is known to be long, so it delivers from its first key on.

@@ -1,9 +1,9 @@
 import { Acquisition } from "./acquire";
 import { needsLevel11, readKeys } from "./atomic-read";
 import { settle } from "./commit";
-import { type Deletion, PrefixDeletion } from "./delete-prefix";
+import { PrefixDeletion } from "./delete-prefix";
 import { Engine } from "./engine";
-import { OutcomeUnknownError } from "./errors";
+import type { OutcomeUnknownError } from "./errors";
 import type { EventsOptions, LogEvent, TrimOptions } from "./event-log";
 import { eventsOf, existingPages, trim } from "./event-log";
 import { type FollowOptions, followedPages } from "./follow";
@@ -11,6 +11,7 @@ import { CALL, checkFunction, checkOptions, toBound, toKeys } from "./input";
 import { toAtomic, toRanges, withCopiedBytes } from "./input";
 import { type Lock, type LockOptions, holderOf } from "./lock";
 import { LockQueues } from "./lock-queue";
+import { deleteEach, getEach, putEach } from "./many";
 import { Mirror, type MirrorOptions } from "./mirror";
 import * as operations from "./operations";
 import { waitReady } from "./ready";
@@ -95,9 +96,7 @@ export class Client {
     } catch (error) {
       if (atomic || !needsLevel11(error)) throw error;
     }
-    return eachOf(asked, async (key) =>
-      this.#run(operations.get(key, each, { acceptsParts: true }), each),
-    );
+    return getEach(this.#engine, asked, options);
   }
 
   /** The same as getMany() with `atomic: true`. */
@@ -111,31 +110,39 @@ export class Client {
     return this.#run(operations.put(key, value, options), options);
   }
 
-  /** Sets any number of keys. Not atomic: after an error, some may be written. */
+  /**
+   * Sets any number of keys, from a Map or an iterable of pairs. The last value of a repeated key
+   * wins. Not atomic: after an error, which names its key, some of the others may be written.
+   *
+   * The timeout applies to each round of up to 1000 keys. The values of a Map or an array are
+   * copied only for their round, so do not change their bytes before the call has ended.
+   */
   async putMany(
     entries: Iterable<readonly [Bytes, Bytes]>,
     options: api.PutManyOptions = {},
   ): Promise<void> {
     checkOptions("putMany", options, [...CALL, "ttl"]);
-    await eachOf([...entries], ([key, value]) => this.put(key, value, options));
+    await putEach(this.#engine, entries, options);
   }
 
   async delete(key: Bytes, options: api.DeleteOptions = {}): Promise<api.WriteResult> {
     return this.#run(operations.remove(key, options), options);
   }
 
-  /** Returns how many of the keys existed. Not atomic: after an error, some may be deleted. */
+  /**
+   * Returns how many of the keys existed. Not atomic: after an error, which names its key, some of
+   * the others may be deleted. The timeout applies to each round of up to 1000 keys.
+   */
   async deleteMany(keys: readonly Bytes[], options: CallOptions = {}): Promise<number> {
     checkOptions("deleteMany", options, CALL);
-    const results = await eachOf(toKeys(keys), (key) => this.delete(key, options));
-    return results.filter(({ written }) => written).length;
+    return deleteEach(this.#engine, keys, options);
   }
 
   /**
    * Deletes the keys of a prefix, and counts them. The timeout applies to each step.
    *
-   * Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted as by
-   * deleteMany() in up to three passes, so a key that is written meanwhile may stay. With
+   * Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted in
+   * batches, in up to three passes, so a key that is written meanwhile may stay. With
    * `atomic: true` the call fails instead, and with false it makes one pass and no transaction.
    */
   async deletePrefix(prefix: Bytes, options: api.AtomicOptions = {}): Promise<number> {
@@ -145,11 +152,7 @@ export class Client {
       throw new RangeError("the prefix is empty, which would delete all keys; give 1 byte or more");
     }
     const call = { timeout: options.timeout, signal: options.signal };
-    const deleteOne = ({ key, ...condition }: Deletion) =>
-      this.delete(key, { ...call, ...condition });
-    const deleteKeys = async (deletions: Deletion[]) =>
-      (await eachOf(deletions, deleteOne)).filter(({ written }) => written).length;
-    return new PrefixDeletion(this.#engine, bytes, call, deleteKeys).run(toAtomic(options));
+    return new PrefixDeletion(this.#engine, bytes, call).run(toAtomic(options));
   }
 
   /** Adds to a decimal 64-bit integer. An absent key counts as 0. */
@@ -224,7 +227,7 @@ export class Client {
   /**
    * The entries of a range in key order, as they were at one moment.
    *
-   * A range of more than 10,000 keys or 1 MiB is read from a snapshot, and about 4 MiB are read
+   * A range of more than 10,000 keys or 1 MiB may be read from a snapshot, and about 4 MiB are read
    * before the first entry comes, so give a `limit` if you need only a few. A longer scan keeps its
    * snapshot until the loop ends, and is refused with NOT_FOUND if that is lost.
    */
@@ -364,22 +367,4 @@ export class Client {
   #run<T>(operation: operations.Operation<T>, options: CallOptions): Promise<T> {
     return this.#engine.run(operation, this.#engine.budget(options));
   }
-}
-
-/**
- * Works in slices, so that the timeout of a key does not run while it waits for its turn. It fails
- * only when no call is in flight any more, and prefers to report an unknown outcome.
- */
-async function eachOf<K, T>(keys: K[], call: (key: K) => Promise<T>): Promise<T[]> {
-  const results: T[] = [];
-  for (let at = 0; at < keys.length; at += operations.MAX_ITEMS) {
-    const errors: unknown[] = [];
-    const calls = keys.slice(at, at + operations.MAX_ITEMS).map(call);
-    for (const outcome of await Promise.allSettled(calls)) {
-      if (outcome.status === "fulfilled") results.push(outcome.value);
-      else errors.push(outcome.reason);
-    }
-    if (errors.length > 0) throw errors.find((e) => e instanceof OutcomeUnknownError) ?? errors[0];
-  }
-  return results;
 }

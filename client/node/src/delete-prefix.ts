@@ -2,34 +2,38 @@
 
 import { between, now } from "./budget";
 import type { Engine } from "./engine";
-import { CANNOT_SERVE, KvdError, RefusedError, TimeoutError, quote } from "./errors";
+import { CANNOT_SERVE, KvdError, RefusedError, TimeoutError, isOutage, quote } from "./errors";
 import type { RangeCheck, ScanRequest, ScanResponse } from "./generated/kvd/v1/kv";
-import { MAX_ITEMS, atomic as transactionOf } from "./operations";
+import { nameOf } from "./input";
+import { runInRounds } from "./many";
+import { MAX_ITEMS, type Operation, atomic as atomicWrite, checkedWrite } from "./operations";
 import { MAX_PAGE_BYTES, MAX_PAGE_KEYS, Pager } from "./pager";
+import { groupByPartition, tagOf } from "./partitions";
 import { MOST_STAMPS } from "./range-set";
 import { LEAST_TIME } from "./retry";
 import { WANT_HEADS, WANT_KEYS, requestOf } from "./scan";
-import type { CallOptions } from "./types";
+import type { CallOptions, TransactResult } from "./types";
 
 const MOST_CONFLICTS = 3;
 const MOST_PASSES = 3;
 const LONGEST_PAUSE = 500;
+const ADVICE = "call deletePrefix again";
 
 /** These refusals would also stop single deletions, perhaps halfway. */
 const STOPS_PASSES = [...CANNOT_SERVE, "PERMISSION_DENIED", "UNAUTHENTICATED", "WRONG_CLUSTER"];
 
-const TAG = /^[^{]*\{[^}]+\}/;
 const EVENT_SUFFIX = /\/\d{20}$/;
 const LAST_EVENT_SUFFIX = Buffer.from("/" + "9".repeat(20));
 
-export interface Deletion {
+/** A key that a pass has found. */
+interface ScannedKey {
   key: Buffer;
-  ifVersion?: bigint;
+  version: bigint;
 }
 
 function mayBeCounter(key: Buffer): boolean {
-  const name = key.toString("latin1");
-  return TAG.test(name) && !EVENT_SUFFIX.test(name);
+  const name = nameOf(key);
+  return tagOf(name) !== undefined && !EVENT_SUFFIX.test(name);
 }
 
 /**
@@ -40,15 +44,12 @@ function mayBeCounter(key: Buffer): boolean {
  */
 class Counters {
   /** Between pages, these keys are prefixes of the last scanned key, so they are few. */
-  #held: Deletion[] = [];
+  #held: ScannedKey[] = [];
 
   /** Returns what can be deleted at once, and the counters that can be deleted after that. */
-  split({ entries, next }: ScanResponse): { others: Deletion[]; due: Deletion[] } {
-    const [others, due, held]: [Deletion[], Deletion[], Deletion[]] = [[], [], []];
-    for (const { key, version } of entries) {
-      if (mayBeCounter(key)) this.#held.push({ key, ifVersion: version });
-      else others.push({ key });
-    }
+  split({ entries, next }: ScanResponse): { others: ScannedKey[]; due: ScannedKey[] } {
+    const [others, due, held]: [ScannedKey[], ScannedKey[], ScannedKey[]] = [[], [], []];
+    for (const entry of entries) (mayBeCounter(entry.key) ? this.#held : others).push(entry);
     const last = entries.at(-1)?.key;
     const isPassed = (key: Buffer) =>
       last !== undefined && last.compare(Buffer.concat([key, LAST_EVENT_SUFFIX])) >= 0;
@@ -59,12 +60,23 @@ class Counters {
   }
 }
 
+/** Checks the version of each key, because a batch does not say which keys existed. */
+function batchOf(keys: ScannedKey[]): Operation<TransactResult> {
+  const items = keys.map(({ key, version }) => ({
+    key,
+    write: { delete: {}, ifVersion: version },
+  }));
+  return { ...atomicWrite("batch", items, {}), advice: ADVICE };
+}
+
 export class PrefixDeletion {
+  /** By the passes. */
+  #deleted = 0;
+
   constructor(
     private readonly engine: Engine,
     private readonly prefix: Buffer,
     private readonly call: CallOptions,
-    private readonly deleteKeys: (deletions: Deletion[]) => Promise<number>,
   ) {}
 
   /** Returns the number of deleted keys. */
@@ -127,34 +139,71 @@ export class PrefixDeletion {
   /** Returns false after a conflict. */
   async #commit(keys: Buffer[], checks: RangeCheck[]): Promise<boolean> {
     const deletions = keys.map((key) => ({ key, write: { delete: {} } }));
-    const commit = transactionOf("transaction", [...deletions, ...checks], {});
+    const commit = atomicWrite("transaction", [...deletions, ...checks], {});
     // Without keys it only checks the range, so its outcome cannot be unknown.
     const write = keys.length > 0 ? commit.write : undefined;
-    const operation = { ...commit, write, advice: "call deletePrefix again" };
+    const operation = { ...commit, write, advice: ADVICE };
     return (await this.engine.run(operation, this.engine.budget(this.call))).written;
   }
 
-  /** Deletes the keys of plain scans one by one, until a scan finds none. */
+  /** Deletes the keys of plain scans, until a scan finds none. */
   async #deleteInPasses(passes: number): Promise<number> {
-    let deleted = 0;
     try {
       for (let foundKeys = true; foundKeys && passes > 0; passes--) {
         foundKeys = false;
         const counters = new Counters();
-        for await (const page of this.#pager(Infinity, { want: WANT_HEADS }).rest()) {
+        // A longer page has more keys for each batch.
+        const pager = this.#pager(Infinity, { want: WANT_HEADS, limit: MAX_PAGE_KEYS });
+        for await (const page of pager.rest()) {
           foundKeys ||= page.entries.length > 0;
           const { others, due } = counters.split(page);
-          deleted += await this.deleteKeys(others);
-          deleted += await this.deleteKeys(due);
+          await this.#deleteScanned(others, false);
+          await this.#deleteScanned(due, true);
         }
       }
     } catch (error) {
-      if (error instanceof KvdError && deleted > 0) {
-        error.message += `; ${deleted} keys of earlier pages are deleted; call deletePrefix again`;
+      if (error instanceof KvdError && this.#deleted > 0) {
+        error.message += `; at least ${this.#deleted} keys are deleted; ${ADVICE}`;
       }
       throw error;
     }
-    return deleted;
+    return this.#deleted;
+  }
+
+  /**
+   * Deletes keys with one batch for each partition. The keys of a batch that is not written are
+   * deleted one by one. With `onlyUnchanged`, a key stays if it has been written since the scan.
+   */
+  async #deleteScanned(keys: ScannedKey[], onlyUnchanged: boolean): Promise<void> {
+    if (keys.length === 0) return;
+    const { engine, call } = this;
+    const ring = await engine.ring(engine.budget(call));
+    const [batches, singles]: [ScannedKey[][], ScannedKey[]] = [[], []];
+    for (const group of await groupByPartition(ring, keys)) {
+      for (let at = 0; at < group.length; at += MAX_ITEMS) {
+        if (group.length === 1) singles.push(...group);
+        else batches.push(group.slice(at, at + MAX_ITEMS));
+      }
+    }
+    await runInRounds(engine, call, batches, {
+      build: batchOf,
+      onResult: ({ written }, batch) => {
+        if (written) this.#deleted += batch.length;
+        else singles.push(...batch);
+      },
+      recovers: (error, batch) => {
+        if (!(error instanceof RefusedError) || isOutage(error)) return false;
+        singles.push(...batch);
+        return true;
+      },
+    });
+    await runInRounds(engine, call, singles, {
+      build: ({ key, version }) => {
+        const action = { delete: {}, ifVersion: onlyUnchanged ? version : undefined };
+        return { ...checkedWrite("delete", key, action), advice: ADVICE };
+      },
+      onResult: ({ written }) => (this.#deleted += Number(written)),
+    });
   }
 
   #pager(limit: number, changes: Partial<ScanRequest>): Pager {

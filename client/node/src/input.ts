@@ -23,7 +23,7 @@ const INSTEAD_OF_UNDEFINED = new Map([
 /** Stands for a key in a Map. Names sort as their keys do. */
 export const nameOf = (key: Buffer): string => key.toString("latin1");
 
-function wrongType(what: string, value: unknown, wanted: string): TypeError {
+export function wrongType(what: string, value: unknown, wanted: string): TypeError {
   const type = value === null ? "null" : Array.isArray(value) ? "array" : typeof value;
   return new TypeError(`${what} has the type ${type}; give ${wanted}`);
 }

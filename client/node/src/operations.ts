@@ -128,15 +128,21 @@ export function urgent<T>(operation: Operation<T>): Operation<T> {
 }
 
 export function get(
-  given: api.Bytes,
+  key: api.Bytes,
   options: api.ReadOptions,
   { omitValue = false, acceptsParts = false } = {},
 ): Operation<api.Entry | undefined> {
   input.checkOptions("a get", options, READ);
-  const key = input.toKey(given);
-  const request = {
-    get: { key, omitValue, acceptsParts, consistency: consistencyOf(options.stale) },
-  };
+  const how = { omitValue, acceptsParts, consistency: consistencyOf(options.stale) };
+  return checkedGet(input.toKey(key), how);
+}
+
+/** Takes a key that is checked and copied. */
+export function checkedGet(
+  key: Buffer,
+  { omitValue, acceptsParts, consistency }: Omit<pb.GetRequest, "key">,
+): Operation<api.Entry | undefined> {
+  const request = { get: { key, omitValue, acceptsParts, consistency } };
   const result = (answer: Answer) => {
     const got = expect(answer.get);
     return got.found ? toEntry(key, got) : undefined;
@@ -243,8 +249,17 @@ function keyWrite(
   options: api.RepeatOptions & Terms,
 ): Operation<api.WriteResult | api.Incremented> {
   input.checkOptions(name, options, [...TERMS[name], ...REPEAT]);
-  const key = input.toKey(given);
-  const request = requestFor(key, withTerms(action, options));
+  return checkedWrite(name, input.toKey(given), withTerms(action, options), givenIdOf(options));
+}
+
+/** Takes a key and an action that are checked and copied. */
+export function checkedWrite(
+  name: keyof typeof TERMS,
+  key: Buffer,
+  action: pb.KeyWrite,
+  givenId?: pb.RequestId,
+): Operation<api.WriteResult | api.Incremented> {
+  const request = requestFor(key, action);
   const write = expect(request.put ?? request.delete ?? request.increment ?? request.write);
   const result = (answer: Answer): api.WriteResult | api.Incremented => {
     if (answer.increment) {
@@ -255,8 +270,7 @@ function keyWrite(
     if (!action.increment) return { written: true, version: got.version };
     return { written: true, version: got.version, value: expect(answer.write?.sum, write) };
   };
-  const bytes = sizeOf(key, action);
-  return { name, key, request, bytes, write, givenId: givenIdOf(options), result };
+  return { name, key, request, bytes: sizeOf(key, action), write, givenId, result };
 }
 
 export function put(key: api.Bytes, value: api.Bytes, options: api.WriteOptions) {
@@ -380,7 +394,8 @@ export function toItems(items: readonly (api.Item | api.EmptyRange)[]): AnyItem[
 }
 
 function toBatchItem({ key, write }: CheckedItem): pb.BatchItem {
-  return isPlain(write) && !write.increment ? { key, ...write } : { key, write };
+  if (!isPlain(write) || write.increment) return { key, write };
+  return { key, put: write.put, delete: write.delete, ifVersion: write.ifVersion };
 }
 
 export function atomic(
@@ -391,7 +406,9 @@ export function atomic(
 ): Operation<api.TransactResult> {
   input.checkOptions(`a ${name}`, options, REPEAT);
   const writes = all.filter((item): item is CheckedItem => "key" in item);
-  const ranges = all.flatMap((range) => ("key" in range ? [] : { key: input.EMPTY, range }));
+  const ranges = all
+    .filter((item): item is pb.RangeCheck => !("key" in item))
+    .map((range) => ({ key: input.EMPTY, range }));
   if (name === "batch" && ranges.length > 0) {
     throw new TypeError("a batch takes no condition on a range; use transact");
   }

@@ -53,9 +53,9 @@ export async function* readingAhead<T>(
 export class Pager {
   /** The page that completes the call has arrived. */
   isDone = false;
+  wasPageSlow = false;
   readonly #request: ScanRequest;
   #left: number;
-  #wasPageSlow = false;
   #asksForLongestPages = false;
 
   /** With the number of `partitions`, it reads one partition after another. */
@@ -71,7 +71,7 @@ export class Pager {
   restartedIn(snapshot: Buffer): Pager {
     const request = { ...this.scan.request, snapshot, limit: MAX_PAGE_KEYS };
     const pager = new Pager({ ...this.scan, request });
-    pager.#wasPageSlow = this.#wasPageSlow;
+    pager.wasPageSlow = this.wasPageSlow;
     pager.#asksForLongestPages = true;
     return pager;
   }
@@ -81,10 +81,10 @@ export class Pager {
     const { engine, call } = this.scan;
     const request = { ...this.#request, ...changes };
     request.limit = Math.min(request.limit, this.#left);
-    if (this.#asksForLongestPages && !this.#wasPageSlow) request.maxBytes = MAX_PAGE_BYTES;
+    if (this.#asksForLongestPages && !this.wasPageSlow) request.maxBytes = MAX_PAGE_BYTES;
     const began = now();
     const page = await engine.run(operationOf(request), engine.budget(call));
-    this.#wasPageSlow = now() - began > SLOW_PAGE;
+    this.wasPageSlow = now() - began > SLOW_PAGE;
     this.#left -= Number(page.count);
     this.#request.after = page.next;
     this.isDone = this.#left <= 0 || (page.next.length === 0 && !this.#turnToNextPartition());

@@ -18,7 +18,7 @@ type Stream = ClientDuplexStream<PipelineRequest, PipelineResponse>;
 
 const TICK = 20;
 const IDLE_AFTER = 100;
-const MESSAGE_OPERATIONS = 256;
+const MESSAGE_OPERATIONS = 1000;
 const MESSAGE_BYTES = 256 << 10;
 
 /** The node's own timeout is this much earlier, so that a refusal arrives before it is too late. */
@@ -31,6 +31,12 @@ export interface Observer {
   onFailed(): void;
 }
 
+/** `index` is that of the operation. The callbacks only note the outcome. */
+export interface Caller {
+  onAnswer(answer: Answer, index: number): void;
+  onError(error: KvdError, index: number): void;
+}
+
 interface Attempt {
   /** Undefined once gRPC has it, or the attempt is given up. */
   unsent: PipelineRequest_Operation | undefined;
@@ -41,8 +47,8 @@ interface Attempt {
   reserves: boolean;
   sentAt: number;
   sentAtTick: number;
-  resolve: (answer: Answer) => void;
-  reject: (error: KvdError) => void;
+  caller: Caller;
+  index: number;
 }
 
 export class Pipeline {
@@ -77,28 +83,33 @@ export class Pipeline {
 
   /** Makes one attempt, which is lost if the node is silent for `limit` longer than usual. */
   send(operation: Operation, limit: number, budget: Budget): Promise<Answer> {
-    const patience = this.extend(limit);
-    const [tag, sentAt] = [++this.#tag, now()];
-    const timeoutMs = Math.ceil(Math.max(1, Math.min(patience, budget.deadline - sentAt)));
-    this.#stream ??= this.#open();
     return new Promise((resolve, reject) => {
-      this.#enqueue(tag, {
-        unsent: { tag, timeoutMs, ...operation.request },
-        bytes: operation.bytes,
-        budget,
-        patience,
-        reserves: operation.request.read?.reserve ?? false,
-        sentAt,
-        sentAtTick: this.#clock,
-        resolve,
-        reject,
-      });
+      this.sendEach([operation], limit, budget, { onAnswer: resolve, onError: reject });
     });
   }
 
-  #enqueue(tag: bigint, attempt: Attempt): void {
-    this.#attempts.set(tag, attempt);
-    this.#queue.push(attempt);
+  /** As send(), for operations that share a message. `caller` hears of each exactly once. */
+  sendEach(operations: Operation[], limit: number, budget: Budget, caller: Caller): void {
+    const patience = this.extend(limit);
+    const sentAt = now();
+    const timeoutMs = Math.ceil(Math.max(1, Math.min(patience, budget.deadline - sentAt)));
+    this.#stream ??= this.#open();
+    operations.forEach(({ request, bytes }, index) => {
+      const tag = ++this.#tag;
+      const attempt = {
+        unsent: { tag, timeoutMs, ...request },
+        bytes,
+        budget,
+        patience,
+        reserves: request.read?.reserve ?? false,
+        sentAt,
+        sentAtTick: this.#clock,
+        caller,
+        index,
+      };
+      this.#attempts.set(tag, attempt);
+      this.#queue.push(attempt);
+    });
     this.#usedAt = this.#clock;
     if (!this.#isSending) setImmediate(this.#flush, this.#stream);
     this.#isSending = true;
@@ -158,11 +169,11 @@ export class Pipeline {
       this.#attempts.delete(answer.tag);
       this.#newestAnswered = Math.max(this.#newestAnswered, attempt.sentAtTick);
       if (refusal) {
-        attempt.reject(refusal);
+        attempt.caller.onError(refusal, attempt.index);
       } else {
         const longer = time - attempt.sentAt - this.#usualTime;
         if (!attempt.reserves) this.#usualTime += longer < 0 ? longer : longer / 16;
-        attempt.resolve(answer);
+        attempt.caller.onAnswer(answer, attempt.index);
       }
     }
   }
@@ -183,7 +194,7 @@ export class Pipeline {
     if (this.#attempts.size === 0 && this.#clock - this.#usedAt >= IDLE_AFTER) this.#close();
 
     for (const [tag, attempt] of this.#attempts) {
-      const { budget, patience, sentAtTick, reject } = attempt;
+      const { budget, patience, sentAtTick, caller, index } = attempt;
       const limit = patience + GRACE;
       const isOverdue = this.#clock - sentAtTick >= limit;
       if (!isOverdue && !budget.isOver) continue;
@@ -194,7 +205,7 @@ export class Pipeline {
       } else if (budget.isOver || this.#newestAnswered - sentAtTick >= limit) {
         this.#attempts.delete(tag);
         attempt.unsent = undefined;
-        reject(this.#noAnswer());
+        caller.onError(this.#noAnswer(), index);
       }
     }
   };
@@ -206,7 +217,7 @@ export class Pipeline {
   #break(error: KvdError): void {
     this.#close();
     this.observer.onBroken();
-    for (const { reject } of this.#attempts.values()) reject(error);
+    for (const { caller, index } of this.#attempts.values()) caller.onError(error, index);
     this.#attempts.clear();
   }
 

@@ -18,11 +18,11 @@ interface Series {
 export class RequestIds {
   readonly #series = new Map<bigint, Series>();
 
-  begin(): RequestId {
+  begin(base = 0n): RequestId {
     const [client, series] = this.#withRoom();
     const sequence = series.next++;
     series.open.add(sequence);
-    return { client, sequence, doneBelow: series.doneBelow, base: 0n };
+    return { client, sequence, doneBelow: series.doneBelow, base };
   }
 
   /** Lets the cluster forget the write. */

@@ -1,6 +1,6 @@
 // The scans of a program: checks their options, and chooses how their pages are read.
 
-import { READ_AHEAD, pagesOfSnapshot } from "./atomic-scan";
+import { READ_AHEAD, firstPage, pagesOfSnapshot } from "./atomic-scan";
 import type { Engine } from "./engine";
 import { type ScanRequest, type ScanResponse, ScanRequest_Want } from "./generated/kvd/v1/kv";
 import { CALL, EMPTY, RANGE, checkOptions, toAtomic, toBytes, toFlag, toRange } from "./input";
@@ -83,7 +83,7 @@ async function* pages(
   if (snapshot.length > 0) return yield* pager.rest(); // It may have only some partitions.
 
   if (atomic !== false) {
-    const first = await pager.next({ atomic: true, limit: MAX_PAGE_KEYS });
+    const first = await firstPage(pager);
     // A cluster below feature level 11 has no atomic pages, and the default goes on without them.
     if (first.atomic ? !pager.isDone : atomic) {
       return yield* pagesOfSnapshot(pager, first.entries.length, cursor ? Infinity : READ_AHEAD);

@@ -6,6 +6,7 @@ import { ClosedError, OutcomeUnknownError, RefusedError, isOutage } from "./erro
 import { CALL, MAX_VALUE_BYTES, checkFunction, checkOptions, nameOf } from "./input";
 import { toFlag, toKey, toTtl } from "./input";
 import { MAX_ITEMS, partitionOf, toValue } from "./operations";
+import { tagOf } from "./partitions";
 import { type Owner, type Pair, SessionGroup } from "./session-group";
 import type { Bytes, CallOptions, WriteResult } from "./types";
 
@@ -27,7 +28,6 @@ export interface ClaimOptions extends CallOptions {
 const LONGEST_NAP = 250;
 
 const bytesOf = ({ key, value }: Pair) => key.length + value.length;
-const tagOf = (name: string) => /^[^{]*\{([^}]+)\}/.exec(name)?.[1];
 
 /**
  * Renews up to 1000 keys and 4 MiB after each third of its TTL. Keys with one {tag} are renewed

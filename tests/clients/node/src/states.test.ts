@@ -114,13 +114,15 @@ function busyPrefix(commit: () => object) {
     seen.commits++;
     return commit();
   };
-  const deleteKeys = (deletions: unknown[]) => {
+  const runRound = (deletions: Operation[]) => {
     seen.passes += deletions.length; // Each pass finds the one key.
-    return Promise.resolve(deletions.length);
+    return Promise.resolve(
+      deletions.map(() => ({ status: "fulfilled", value: { written: true } })),
+    );
   };
   const deletion = (timeout: number) => {
-    const engine = { run, budget: () => new Budget(timeout, []) };
-    return new PrefixDeletion(engine as never, Buffer.of(1), {}, deleteKeys);
+    const engine = { run, runRound, ring: () => undefined, budget: () => new Budget(timeout, []) };
+    return new PrefixDeletion(engine as never, Buffer.of(1), {});
   };
   return { seen, deletion };
 }
