@@ -1,4 +1,4 @@
-"""Each turn puts many new keys, may delete them again, and then reads them.
+"""A turn puts new keys in one call, mostly deletes them again, and then reads them.
 
 Nobody else writes these keys, so a deletion must count them all, and no write can hide another.
 """
@@ -6,26 +6,38 @@ Nobody else writes these keys, so a deletion must count them all, and no write c
 from typing import Iterator
 
 from bulk_workload import entries_of, keys_of
-from history import ANSWERED, FAILED, Call, Final, Finding, grouped
+from history import ANSWERED, FAILED, Call, Final, Finding, Json, grouped
 from workload import Caller, Workload
 
 DELETIONS = ("delete_many", "delete_prefix")
+PREFIXES_PER_TURN = 5  # Then a fault often strikes between a write and its answer.
+PATIENT_MS = 2000  # Most writes get this timeout, which leaves time to repeat a lost attempt.
+
+
+def _use_prefix(caller: Caller, prefix: str) -> bool:
+    """Returns whether the put was answered."""
+    def write(op: str, **fields: object) -> Call:
+        timeout = {"timeout_ms": PATIENT_MS} if caller.random.random() < 0.8 else {}
+        return caller.call(op, **fields, **timeout)
+
+    keys = [f"{prefix}{number}" for number in range(caller.random.choice((2, 4, 6, 20)))]
+    put = write("put_many", entries=[{"key": key, "value": "x"} for key in keys])
+    deletions: list[Json] = [{"op": "delete_many", "keys": keys},
+                             {"op": "delete_prefix", "prefix": prefix, "atomic": False},
+                             {"op": "delete_prefix", "prefix": prefix}]
+    if put.outcome == ANSWERED and caller.random.random() < 0.9:
+        write(**caller.random.choices(deletions, (5, 3, 1))[0])
+    caller.call("get_many", keys=keys, atomic=False)
+    return put.outcome == ANSWERED
 
 
 def turn(caller: Caller) -> None:
-    prefix = f"{caller.ticket()}/"
-    keys = [f"{prefix}{number}" for number in range(caller.random.choice((2, 5, 30)))]
-    put = caller.call("put_many", entries=[{"key": key, "value": "x"} for key in keys])
-    op = caller.random.choice((*DELETIONS, *DELETIONS, None)) if put.outcome == ANSWERED else None
-    if op == "delete_many":
-        caller.call(op, keys=keys)
-    elif op == "delete_prefix":
-        options = {"atomic": False} if caller.random.random() < 0.5 else {}
-        caller.call(op, prefix=prefix, **options)
-    caller.call("get_many", keys=keys, atomic=False)
+    for _ in range(PREFIXES_PER_TURN):
+        if not _use_prefix(caller, f"{caller.ticket()}/"):
+            return
 
 
-def _judge_turn(calls: list[Call], final: Final) -> Iterator[Finding]:
+def _judge_prefix(calls: list[Call], final: Final) -> Iterator[Finding]:
     keys, read = keys_of(calls[0]), calls[-1]
     write = [call for call in calls if call.op != "get_many"][-1]
     is_put = write.op == "put_many"
@@ -45,13 +57,13 @@ def _judge_turn(calls: list[Call], final: Final) -> Iterator[Finding]:
         yield Finding("late write", "no outcome was unknown, and a key was written later", calls)
 
 
-def _turn_of(call: Call) -> str:
+def _prefix_of(call: Call) -> str:
     return keys_of(call)[0].partition("/")[0]
 
 
 def judge(calls: list[Call], final: Final) -> Iterator[Finding]:
-    for of_turn in grouped((_turn_of(call), call) for call in calls).values():
-        yield from _judge_turn(of_turn, final)
+    for of_prefix in grouped((_prefix_of(call), call) for call in calls).values():
+        yield from _judge_prefix(of_prefix, final)
 
 
-WORKLOAD = Workload(2, turn, judge, DELETIONS)
+WORKLOAD = Workload(1, turn, judge, DELETIONS)

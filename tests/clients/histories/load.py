@@ -22,7 +22,7 @@ from workload import all_workloads
 TIMEOUTS_MS = (5, 10, 20, 50, 100, 200, 300, 400, 650, 650, 1000, 2000)
 OPS_WITHOUT_TIMEOUT = ("held", "mirrored", "mirror_updates")  # They call no node.
 BURSTS = (1, 1, 2, 3, 5)
-BURSTS_PER_SECOND = 35
+BURSTS_PER_SECOND = 34
 MOST_TURNS = 300  # At a time.
 PRESS_EVERY = 0.06  # Seconds.
 PRESS_TIMEOUTS_MS = (30, 60, 100, 300)  # Most of these writes end before their fault does.
