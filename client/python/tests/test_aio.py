@@ -8,6 +8,7 @@ import pytest
 from conftest import PATIENCE
 
 import kvd
+from kvd import _tasks
 from kvd._core.operations import Operations
 
 
@@ -169,3 +170,22 @@ def test_a_closed_mirror_calls_back_no_more(client: kvd.Client, key: str) -> Non
     mirror: kvd.aio.Mirror = kvd.aio.Client().mirror(f"{{{key}}}", on_change=on_change)
     asyncio.run(mirror.__aenter__())
     assert on_change.call_count == 1
+
+
+def test_waits_of_one_moment_share_a_timer_that_outlives_some_of_them(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def main() -> None:
+        loop, signals = asyncio.get_running_loop(), [_tasks.Signal() for _ in range(3)]
+        with monkeypatch.context() as patch:
+            patch.setattr(loop, "time", Mock(return_value=loop.time()))
+            patch.setattr(loop, "call_at", call_at := Mock(wraps=loop.call_at))
+            waits = [asyncio.create_task(signal.wait(0.01)) for signal in signals]
+            await asyncio.sleep(0)
+            signals[0].set()
+            waits[1].cancel()
+            assert await waits[0]
+        assert call_at.call_count == 1
+        assert not await asyncio.wait_for(waits[2], PATIENCE)
+
+    asyncio.run(main())

@@ -4,9 +4,12 @@ import pickle
 from typing import Any
 
 import kvd
+from kvd._core.operation import Operation
 from kvd._core.request_ids import RequestId, RequestIds
 from kvd._core.retry import Retry
 from kvd._core.table import Table
+from kvd._core.writes import item_messages
+from kvd.v1 import kv_pb2 as pb
 
 TOO_OLD = kvd.RefusedError("too old", reason="BASE_TOO_OLD", metadata={"base": "9"})
 NO_MAJORITY = kvd.RefusedError("no majority", reason="NO_MAJORITY")
@@ -59,6 +62,15 @@ def test_an_open_write_is_followed_by_no_more_than_a_partition_remembers() -> No
     ids = RequestIds()
     clients = [ids.begin().client for _ in range(2000)]
     assert clients.count(clients[0]) < 1024
+
+
+def test_a_transaction_with_a_range_check_may_be_silent_as_long_as_a_page() -> None:
+    def slowness(*items: Any) -> int:
+        request = pb.TransactRequest(items=item_messages("transaction", items))
+        return Operation("transact", request, 1).slowness()
+
+    assert slowness(kvd.Put("a", "")) == 1
+    assert slowness(kvd.CheckEmpty("b"), kvd.Put("a", "")) == 5
 
 
 def event(kind: Any, key: bytes, partition: int = 0, **more: Any) -> kvd.Event:

@@ -12,9 +12,10 @@ from conftest import PATIENCE
 from grpc import StatusCode
 
 import kvd
-from kvd._core.caller import Caller, Operation
+from kvd._core.caller import Caller
 from kvd._core.event_log import EventPages
 from kvd._core.log_cursor import LogCursor
+from kvd._core.operation import Operation
 from kvd._core.runtime import CallError
 from kvd._core.writes import item_messages
 from kvd.v1 import kv_pb2 as pb

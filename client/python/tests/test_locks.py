@@ -89,7 +89,7 @@ def test_a_signal_handler_may_release_a_lock_whatever_it_interrupts(key: str) ->
         client = kvd.Client()
         with client.lock("{key}", ttl=3600) as lock, client.mirror("{key}") as mirror:
             signal.signal(signal.SIGTERM, lambda *_: (len(mirror), lock.release()))
-            with lock._holders.latest._mutex, client._caller._ids._mutex, mirror._mutex:
+            with lock._holders.latest._mutex, client._caller.ids._mutex, mirror._mutex:
                 signal.raise_signal(signal.SIGTERM)
             assert not client.exists("{key}")
     """)

@@ -6,7 +6,13 @@ from typing import Any
 import pytest
 
 import kvd
+from kvd._core import scan
 from kvd._core.caller import Caller
+
+
+@pytest.fixture(autouse=True)
+def _short_pages(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(scan, "MAX_PAGE_KEYS", 1000)
 
 
 def disturbed_client(writer: kvd.Client, key: str, times: int) -> tuple[kvd.Client, list[str]]:
@@ -106,3 +112,24 @@ def test_a_pass_deletes_a_counter_after_its_events(client: kvd.Client, key: str)
         assert deleter.delete_prefix(key, atomic=False) == 2503
     assert len(counters) > 1
     assert (set(counters), client.count(key)) == ({b"2500"}, 0)
+
+
+def test_a_pass_takes_one_batch_for_each_partition_and_counts_exactly(
+    client: kvd.Client, key: str
+) -> None:
+    """The two tags are in different partitions. An event is never held back as a counter."""
+    calm, changed = ([f"{key}/{{{tag}}}/{number:020}" for number in range(5)] for tag in "ab")
+    client.put_many(dict.fromkeys(calm + changed, ""))
+    operations: list[str] = []
+
+    def disturb(attempt: kvd.Attempt) -> None:
+        if attempt.error is None:
+            operations.append(attempt.operation)
+            if attempt.operation == "scan":
+                client.put(changed[0], "newer")
+                client.delete(changed[1])
+
+    with kvd.Client(on_attempt=disturb) as deleter:
+        assert deleter.delete_prefix(key, atomic=False) == 9
+    assert operations == ["scan", *["batch"] * 2, *["delete"] * 5]
+    assert client.count(key) == 0

@@ -9,7 +9,8 @@ import pytest
 from conftest import PATIENCE, eventually
 
 import kvd
-from kvd._core.caller import Caller, Operation
+from kvd._core.caller import Caller
+from kvd._core.operation import Operation
 from kvd._core.session_keys import SessionKeys
 from kvd._core.session_writer import SessionWriter
 
@@ -106,7 +107,7 @@ def test_one_read_finds_all_keys_that_another_client_has_deleted(key: str) -> No
 def test_a_session_takes_over_the_key_of_a_cancelled_put_unless_it_is_a_claim_in_doubt(
     key: str, monkeypatch: pytest.MonkeyPatch, is_forgotten: bool, is_claim: bool
 ) -> None:
-    run, dropped = Caller._run, list[bytes]()
+    run, dropped = Caller.run, list[bytes]()
 
     async def lose_the_answer(caller: Caller, operation: Operation) -> Any:
         if operation.is_repeated and is_forgotten:
@@ -128,7 +129,7 @@ def test_a_session_takes_over_the_key_of_a_cancelled_put_unless_it_is_a_claim_in
             left = int(is_claim and is_forgotten)
             assert (await client.count(f"{{{key}}}"), dropped) == (left, [])
 
-    monkeypatch.setattr(Caller, "_run", lose_the_answer)
+    monkeypatch.setattr(Caller, "run", lose_the_answer)
     asyncio.run(main())
 
 

@@ -9,9 +9,10 @@ import pytest
 from conftest import PATIENCE
 
 import kvd
-from kvd._core.caller import Caller, Operation
+from kvd._core.caller import Caller
 from kvd._core.hot_keys import HotKeys
 from kvd._core.nodes import Connection
+from kvd._core.operation import Operation
 from kvd._core.retry import advice_to_repeat
 from kvd._core.runtime import now
 from kvd._core.workspace import Workspace
@@ -25,26 +26,26 @@ Sent = list[Any]
 def sent(monkeypatch: pytest.MonkeyPatch) -> Sent:
     """The requests of atomic reads and commits."""
     requests: Sent = []
-    run = Caller._run
+    run = Caller.run
 
     async def record(caller: Caller, operation: Operation) -> Any:
         if operation.kind in ("read", "transact"):
             requests.append(operation.request)
         return await run(caller, operation)
 
-    monkeypatch.setattr(Caller, "_run", record)
+    monkeypatch.setattr(Caller, "run", record)
     return requests
 
 
 def deny_reads_with(option: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    run = Caller._run
+    run = Caller.run
 
     async def deny(caller: Caller, operation: Operation) -> Any:
         if getattr(operation.request, option, False):
             raise kvd.RefusedError("denied", reason="PERMISSION_DENIED")
         return await run(caller, operation)
 
-    monkeypatch.setattr(Caller, "_run", deny)
+    monkeypatch.setattr(Caller, "run", deny)
 
 
 def heat(client: kvd.Client | kvd.aio.Client, *keys: str) -> None:
@@ -304,7 +305,7 @@ def test_an_unknown_outcome_is_settled(
 
     async def lose_answer(caller: Caller, operation: Operation, connection: Connection) -> None:
         monkeypatch.setattr(Caller, "_attempt", attempt)
-        await caller._run(operation)
+        await caller.run(operation)
         write = str(operation.write)
         raise kvd.OutcomeUnknownError(advice_to_repeat(write), metadata={"request_id": write})
 

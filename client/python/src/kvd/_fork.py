@@ -6,23 +6,16 @@ shutdown. To the parent this is a broken connection, after which calls and watch
 begins afresh. If something else kept gRPC running, the child refuses to connect, as it might hang.
 """
 
-import contextlib
 import gc
 import os
-import sys
 import threading
 import time
 import weakref
-from collections.abc import Callable, Iterator
-from pathlib import Path
+from collections.abc import Callable
 from typing import Protocol
 
-import grpc
-
 from ._core.lease import least_time_left
-
-# The whole names, as Linux shortens them. A thread of the program may have one that begins alike.
-_GRPC_THREADS = frozenset({"event_engine", "grpc_global_tim", "grpc_shutdown", "lifeguard"})
+from ._grpc_internals import has_grpc_stopped, has_open_channel
 
 
 class Closable(Protocol):
@@ -61,38 +54,6 @@ def before_connecting() -> None:
     _has_used_grpc = True
 
 
-def _thread_names() -> Iterator[str]:
-    for file in Path("/proc/self/task").glob("*/comm"):
-        with contextlib.suppress(OSError):  # The thread has ended.
-            yield file.read_text(errors="replace").removesuffix("\n")
-
-
-def _has_grpc_stopped() -> bool:
-    return _GRPC_THREADS.isdisjoint(_thread_names())
-
-
-def _has_open_channel() -> bool:
-    """Once the links are closed, it is that of another library."""
-    channel_type = getattr(sys.modules.get("grpc._cython.cygrpc"), "Channel", None)
-    for each in gc.get_objects():
-        if type(each) is channel_type:
-            with contextlib.suppress(ValueError):  # It is closed.
-                each.check_connectivity_state(False)
-                return True
-    return False
-
-
-def is_connected(channel: object) -> bool:
-    """Reads the state of a blocking channel from its `cygrpc.Channel`, behind any interceptors.
-
-    The public `subscribe` reports late, from a thread that would hold up a fork.
-    """
-    while channel := getattr(channel, "_channel", None):
-        if check := getattr(channel, "check_connectivity_state", None):
-            return bool(check(False) == grpc.ChannelConnectivity.READY.value[0])
-    return True
-
-
 def _close_links() -> bool:
     """Returns whether all are closed. A link stays open until its calls have ended."""
     for link in list(blocking_links):
@@ -113,16 +74,16 @@ def _within(seconds: float, holds: Callable[[], bool]) -> bool:
 def _shut_down() -> bool:
     """Returns whether gRPC has stopped."""
     if not _has_used_grpc:
-        return _has_grpc_stopped()
+        return has_grpc_stopped()
     if asyncio_links or not _within(10, _close_links):
         return False
     if not os.path.isdir("/proc/self/task"):
         time.sleep(0.1)
-    elif _within(0.05, _has_grpc_stopped):
+    elif _within(0.05, has_grpc_stopped):
         return True
     gc.collect()  # The finished calls of grpc.aio keep it running, and are often in cycles.
     # A library that kept gRPC running through the last fork will hardly have stopped.
-    return _within(0 if _grpc_was_running or _has_open_channel() else 5, _has_grpc_stopped)
+    return _within(0 if _grpc_was_running or has_open_channel() else 5, has_grpc_stopped)
 
 
 def _before() -> None:

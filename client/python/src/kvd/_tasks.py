@@ -2,8 +2,9 @@
 
 import asyncio
 import contextlib
+import math
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any
+from typing import Any, ClassVar
 
 import grpc
 
@@ -12,6 +13,7 @@ from ._core import pipeline
 from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
 
 _LONGEST_SHIELD = 1.0  # For how many seconds a release may delay a cancellation.
+_TIMER_SLACK = 0.003  # By how many seconds a wait may be longer, so that it can share a timer.
 
 _running: set[asyncio.Task[Any]] = set()  # A loop keeps only weak references to its tasks.
 
@@ -51,6 +53,43 @@ async def _read(call: Any) -> bytes | CallError:
     return message if isinstance(message, bytes) else CallError.closed()
 
 
+class _Timer:
+    """Ends several waits, because a timer of the loop costs more than the rest of a wait."""
+
+    __slots__ = ("_handle", "at", "loop", "waiters")
+    newest: ClassVar[_Timer | None] = None
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, at: float) -> None:
+        self.loop = loop
+        self.at = at
+        self.waiters: set[asyncio.Future[None]] = set()
+        self._handle = loop.call_at(at, self._ring)
+
+    @classmethod
+    def after(cls, loop: asyncio.AbstractEventLoop, seconds: float) -> _Timer:
+        """Returns a timer that rings after so many seconds, or slightly later."""
+        earliest = loop.time() + seconds
+        latest = earliest + (_TIMER_SLACK if seconds > 100 * _TIMER_SLACK else seconds / 100)
+        timer = cls.newest
+        if timer is None or timer.loop is not loop or not earliest <= timer.at <= latest:
+            timer = cls.newest = cls(loop, latest)
+        return timer
+
+    def cancel(self) -> None:
+        self._handle.cancel()
+        self._retire()
+
+    def _ring(self) -> None:
+        self._retire()
+        for waiter in self.waiters:
+            _wake(waiter)
+
+    def _retire(self) -> None:
+        self.at = -math.inf  # No further wait can join it.
+        if _Timer.newest is self:
+            _Timer.newest = None
+
+
 class Signal:
     __slots__ = ("_waiters", "is_set")
 
@@ -66,14 +105,17 @@ class Signal:
     async def wait(self, seconds: float) -> bool:
         if not self.is_set:
             loop = asyncio.get_running_loop()
-            waiter = loop.create_future()
-            timer = loop.call_later(seconds, _wake, waiter)
+            waiter: asyncio.Future[None] = asyncio.Future(loop=loop)
+            timer = _Timer.after(loop, seconds)
+            timer.waiters.add(waiter)
             self._waiters.add(waiter)
             try:
                 await waiter
             finally:
-                timer.cancel()
                 self._waiters.remove(waiter)
+                timer.waiters.remove(waiter)
+                if not timer.waiters:
+                    timer.cancel()
         return self.is_set
 
 
@@ -128,6 +170,9 @@ class Link:
         response: bytes = await _outcome(call)
         self._was_answered = True
         return response
+
+    def exchange(self, encode: Callable[[], bytes], seconds: float, writes: bool) -> None:
+        """In `grpc.aio`, a message on a stream costs about as much as a unary call."""
 
     def stream(self, method: str, request: bytes) -> Stream:
         self._check_open()

@@ -19,6 +19,8 @@ import grpc
 from . import _fork
 from ._core import pipeline
 from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
+from ._grpc_internals import is_connected
+from ._standing import StandingStreams
 
 _GATHER_FOR = 0.005
 _GATHER_STEP = 0.001
@@ -44,11 +46,13 @@ def _start(work: Callable[..., object], *arguments: object) -> None:
     threading.Thread(target=work, args=arguments, name="kvd", daemon=True).start()
 
 
-def _cooperate_with_gevent() -> None:
-    """Where threads are greenlets, one that waits in gRPC would otherwise stop all others."""
+def _cooperate_with_gevent() -> bool:
+    """Returns whether threads are greenlets. One that waits in gRPC must not stop all others."""
     monkey = sys.modules.get("gevent.monkey")
-    if monkey and monkey.is_module_patched("threading"):
-        importlib.import_module("grpc.experimental.gevent").init_gevent()
+    if not (monkey and monkey.is_module_patched("threading")):
+        return False
+    importlib.import_module("grpc.experimental.gevent").init_gevent()
+    return True
 
 
 class Signal:
@@ -135,9 +139,11 @@ class Link:
         self._methods: dict[str, Any] = {}
         self._calls: list[str] = []  # Those in flight. Each step on a list is atomic.
         self._wakes: queue.SimpleQueue[bool] = queue.SimpleQueue()
-        _cooperate_with_gevent()
+        has_gevent = _cooperate_with_gevent()
         _fork.before_connecting()
         self._channel = open_channel(grpc, address, credentials)
+        # To end a standing stream, `abandon` waits briefly, which gevent forbids in a finalizer.
+        self._standing = None if has_gevent else StandingStreams(self._channel)
         _fork.blocking_links.add(self)
 
     async def call(self, method: str, request: bytes, seconds: float) -> bytes:
@@ -150,11 +156,21 @@ class Link:
         except grpc.RpcError as error:
             raise CallError.of(error) from None
         finally:
-            self._calls.pop()
-            if self.is_closed:
-                self.close()
+            self._end_call()
         self._was_answered = True
         return response
+
+    def exchange(self, encode: Callable[[], bytes], seconds: float, writes: bool) -> bytes | None:
+        if self._standing is None:
+            return None
+        self._calls.append(pipeline.METHOD)
+        try:
+            # A read may simply fail on an open stream. The outcome of a write would be unknown.
+            if writes or self.is_closed:
+                self._check_open()
+            return self._standing.exchange(encode, seconds, self._check_open)
+        finally:
+            self._end_call()
 
     def stream(self, method: str, request: bytes) -> Stream:
         with self._beginning():
@@ -185,16 +201,23 @@ class Link:
         with _fork.gate:
             if not self._calls and self in _fork.blocking_links:
                 _fork.blocking_links.remove(self)
-                self._channel.close()
                 self.abandon()
+                self._channel.close()
 
     def abandon(self) -> None:
         self._wakes.put(False)
+        if self._standing:
+            self._standing.end_idle()
+
+    def _end_call(self) -> None:
+        self._calls.pop()
+        if self.is_closed:
+            self.close()
 
     def _check_open(self) -> None:
         if self.is_closed:
             raise CallError.closed()
-        if self._was_answered and not _fork.is_connected(self._channel):
+        if self._was_answered and not is_connected(self._channel):
             raise DisconnectedError
 
     @contextlib.contextmanager

@@ -24,6 +24,8 @@ class Error(Exception):
         """The details that errors.md lists for the reason."""
         self.retry_after = retry_after
         """The seconds that the node asks to wait before a retry."""
+        self.key: bytes | None = None
+        """If a call with many keys handles each by itself: the key that this error is about."""
 
 
 class RefusedError(Error):

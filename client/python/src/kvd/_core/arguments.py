@@ -39,6 +39,8 @@ def quoted(key: bytes) -> str:
 
 
 def to_bytes(given: Data, what: str) -> bytes:
+    if type(given) is bytes:
+        return given
     if isinstance(given, str):
         return given.encode()
     if isinstance(given, (bytes, bytearray, memoryview)):
@@ -47,7 +49,7 @@ def to_bytes(given: Data, what: str) -> bytes:
 
 
 def to_key(given: Data) -> bytes:
-    key = to_bytes(given, "the key")
+    key = given if type(given) is bytes else to_bytes(given, "the key")
     if not key:
         raise ValueError("the key is empty; a key has at least 1 byte")
     if len(key) > MAX_KEY_BYTES:
@@ -56,10 +58,17 @@ def to_key(given: Data) -> bytes:
     return key
 
 
-def to_keys(given: Iterable[Data]) -> list[bytes]:
+def list_keys(given: Iterable[Data]) -> list[Data]:
     if isinstance(given, Data):  # Each of its characters would be taken for a key.
         raise wrong_type("the list of keys", given, "a list")
-    return [to_key(key) for key in given]
+    return list(given)
+
+
+def to_keys(given: Iterable[Data]) -> list[bytes]:
+    return [
+        key if type(key) is bytes and 0 < len(key) <= MAX_KEY_BYTES else to_key(key)
+        for key in list_keys(given)
+    ]
 
 
 def to_range(given: Data | Range) -> pb.KeyRange:
@@ -98,6 +107,13 @@ def to_value(given: Data) -> bytes:
         message = f"value is {len(value)} bytes, no cluster takes more than 4 MiB"
         raise too_large("value", message, MAX_VALUE_BYTES)
     return value
+
+
+def to_values(given: Iterable[Data]) -> list[bytes]:
+    return [
+        value if type(value) is bytes and len(value) <= MAX_VALUE_BYTES else to_value(value)
+        for value in given
+    ]
 
 
 def to_integer(given: int, what: str, least: int, most: int) -> int:

@@ -1,8 +1,8 @@
 """Runs an operation to its end: attempts at one node after another, under one deadline."""
 
-import time
 from collections.abc import Callable
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
 
 from google.protobuf.message import DecodeError
 from grpc import StatusCode
@@ -11,6 +11,7 @@ from ..errors import Error, OutcomeUnknownError, RefusedError, UnreachableError
 from ..results import Attempt
 from ..v1 import cluster_pb2
 from ..v1 import kv_pb2 as pb
+from . import pipeline
 from .arguments import Seconds, to_timeout
 from .callbacks import log, refuse_async, tell
 from .cluster_guard import ClusterGuard
@@ -19,9 +20,9 @@ from .hot_keys import HotKeys
 from .lock_queues import LockQueues
 from .members import Members
 from .nodes import HANDSHAKE, Connection, Nodes, NoGreetingError
+from .operation import OF_ONE_KEY, OF_ONE_LOG, Operation
 from .request_ids import RequestId, RequestIds
-from .retry import Retry
-from .runtime import CallError, DisconnectedError, Runtime, Steps, now
+from .runtime import EXCHANGE_OVERRUN, CallError, DisconnectedError, Runtime, Steps, now
 from .settings import Settings
 from .snapshot_keeper import SnapshotKeeper
 from .status import CANNOT_SERVE, translate
@@ -30,11 +31,9 @@ from .window import SMALL_WRITE_BYTES, Feedback, Slot
 OnAttempt = Callable[[Attempt], object]
 
 _SILENCE = 0.3
-_PAGE_FACTOR = 5
-_PAGE_KEYS = 1000  # A read of more keys takes as long as a page.
-_RESERVATION_FACTOR = 10
 _BASE_GOOD_FOR = 10.0
 _WATCHES_PER_CONNECTION = 1000  # A node takes 1024 calls at a time on one.
+_MOST_EXCHANGED_BYTES = 128 << 10  # To copy a larger write costs more than a stream saves.
 
 _CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
     name.lower(): (f"/kvd.v1.KV/{name}", getattr(pb, f"{name}Response").FromString)
@@ -44,75 +43,23 @@ _CALLS["snapshot"] = "/kvd.v1.KV/Snapshot", pb.SnapshotResponse.FromString
 _CALLS["read_events"] = "/kvd.v1.KV/ReadEvents", pb.ReadEventsResponse.FromString
 _CALLS["trim_events"] = "/kvd.v1.KV/TrimEvents", pb.TrimEventsResponse.FromString
 _CALLS["get_ring"] = "/kvd.v1.Cluster/GetRing", cluster_pb2.GetRingResponse.FromString
-_OF_ONE_LOG = frozenset({"read_events", "trim_events"})
-_AS_SLOW_AS_A_PAGE = _OF_ONE_LOG | {"scan", "snapshot"}
-_NEVER_PIPELINED = _AS_SLOW_AS_A_PAGE | {"get_ring"}  # A page would hold up others.
-_OF_ONE_KEY = frozenset({"get", "put", "delete", "increment", "write"})
+_ONLY_UNARY = frozenset({"snapshot", "get_ring"})
 _NO_ID_YET = RequestId(0, 0)  # Of a write until its first attempt.
 
 
-class Operation:
-    """A request on its way. `kind` names its field in a `Pipeline` operation."""
+class Verdict(NamedTuple):
+    """What follows from the end of an attempt."""
 
-    __slots__ = (
-        "alone",
-        "attempts",
-        "deadline",
-        "is_repeated",
-        "kind",
-        "request",
-        "retry",
-        "shared",
-        "timeout",
-        "write",
-        "write_bytes",
-    )
+    error: Error | None = None
+    """None if the attempt was answered, or if nothing was sent and no node has failed."""
+    pause: float = 0
+    """The seconds before the next attempt."""
+    is_broken: bool = False
+    """The connection must be replaced."""
+    feedback: Feedback = "none"
 
-    def __init__(self, kind: str, request: Any, timeout: float, shared: bool) -> None:
-        self.kind = kind
-        self.request = request
-        self.timeout = timeout
-        self.deadline = now() + timeout
-        self.shared = shared
-        self.alone = kind in _NEVER_PIPELINED
-        self.attempts = 0
-        self.write: RequestId | None = None
-        self.write_bytes = 0
-        self.is_repeated = False
-        self.retry: Retry | None = None
 
-    def failed(self) -> Retry:
-        if self.retry is None:
-            self.retry = Retry(self.timeout, self.write, sent_before=self.is_repeated)
-        return self.retry
-
-    def count_attempt(self, address: str, began: float, error: Error | None) -> Attempt:
-        self.attempts += 1
-        name = self.request.write.WhichOneof("action") if self.kind == "write" else self.kind
-        took = now() - began
-        return Attempt(name, address, self.attempts, time.time() - took, took, error)
-
-    def slowness(self) -> int:
-        """The factor on the silence that ends an attempt."""
-        if self.kind == "read" and self.request.reserve:
-            return _RESERVATION_FACTOR
-        if self.kind == "read" and (self.request.snapshot or len(self.request.keys) > _PAGE_KEYS):
-            return _PAGE_FACTOR
-        return _PAGE_FACTOR if self.kind in _AS_SLOW_AS_A_PAGE else 1
-
-    def writes(self) -> bool:
-        """A trim is repeated like a read and has no request id, but its outcome can be unknown."""
-        return self.write is not None or self.kind == "trim_events"
-
-    def needs_majority(self) -> bool:
-        if self.kind in ("get", "scan"):
-            return bool(self.request.consistency != pb.CONSISTENCY_STALE)
-        return self.kind != "get_ring"
-
-    def needs_base(self) -> bool:
-        if self.write is None or self.write.base or self.is_repeated:
-            return False
-        return not (self.retry and self.retry.is_unanswered)
+_ANSWERED, _NOT_SENT = Verdict(feedback="answered"), Verdict()
 
 
 class Caller:
@@ -125,7 +72,7 @@ class Caller:
         self.hot_keys = HotKeys()
         self.hot_ranges = HotKeys()
         self._members = Members(settings)
-        self._on_attempt = on_attempt
+        self.on_attempt = on_attempt
         self._has_warned = False
         self._answer_time = 0.5  # The shortest recent one, which tells how far away the nodes are.
         self._begin()
@@ -155,23 +102,12 @@ class Caller:
                 "%s waits, and has never reached a node: %s; check the endpoints", waiter, cause
             )
 
-    async def read(
-        self,
-        kind: str,
-        request: Any,
-        timeout: Seconds | None,
-        *,
-        shared: bool = False,
-        alone: bool = False,
-    ) -> Any:
-        """`shared` says that more operations follow, so that even the first takes the pipeline.
-
-        An operation that goes `alone` takes no pipeline.
-        """
+    def read(
+        self, kind: str, request: Any, timeout: Seconds | None, *, alone: bool = False
+    ) -> Steps[Any]:
+        """An operation that goes `alone` does not take the shared pipeline."""
         self.runtime.notice_fork()
-        operation = Operation(kind, request, self.timeout(timeout), shared)
-        operation.alone |= alone
-        return await self._run(operation)
+        return self.run(Operation(kind, request, self.timeout(timeout), alone))
 
     async def write(
         self,
@@ -180,26 +116,125 @@ class Caller:
         timeout: Seconds | None,
         request_id: str | None = None,
         *,
-        shared: bool = False,
         alone: bool = False,
     ) -> Any:
-        """`shared` and `alone` are as in `read`."""
+        """`alone` is as in `read`."""
         self.runtime.notice_fork()
-        operation = Operation(kind, request, self.timeout(timeout), shared)
-        operation.write_bytes, operation.alone = request.ByteSize(), alone
+        operation = Operation(kind, request, self.timeout(timeout), alone)
+        operation.write_bytes = request.ByteSize()
         if request_id is not None:
             operation.write, operation.is_repeated = RequestId.parse(request_id), True
-            return await self._run(operation)
-        ids = self._ids
+            return await self.run(operation)
+        ids = self.ids
         operation.write = _NO_ID_YET
         try:
-            response = await self._run(operation)
+            response = await self.run(operation)
         except BaseException as error:
             is_known = isinstance(error, Error) and not isinstance(error, OutcomeUnknownError)
             (ids.finish if is_known else ids.abandon)(operation.write)
             raise
         ids.finish(operation.write)
         return response
+
+    async def run(self, operation: Operation) -> Any:
+        """Makes attempts until one is answered, and returns its response."""
+        # One stream of large messages saves Python more than the hop to the owner.
+        is_routed = operation.kind in OF_ONE_KEY and (operation.shared or not self.nodes.is_busy())
+        route = operation.request.key if is_routed else b""
+        if operation.kind in OF_ONE_LOG:
+            route = operation.request.log
+        while True:
+            nodes = self.nodes
+            connection = self._next_node(operation) if operation.retry else nodes.acquire((), route)
+            if connection is None:
+                pause = operation.failed().begin_again(has_connected=nodes.has_connected)
+                await self.pause_or_give_up(operation, pause)
+                continue
+            response: Any = None
+            verdict, slot, began = _NOT_SENT, None, now()
+            try:
+                if operation.write_bytes > SMALL_WRITE_BYTES:
+                    slot = Slot(operation.write_bytes, operation.deadline, self.runtime.signal())
+                if slot is None or await self._await_slot(operation, connection, slot):
+                    began = now() if slot else began
+                    if self.needs_greeting(operation, connection):
+                        await self.greet(operation, connection)
+                    response, verdict = await self._attempt(operation, connection), _ANSWERED
+            except (NoGreetingError, CallError) as cause:
+                verdict = self.judge(operation, connection, cause)
+            finally:
+                # This comes first, so that a waiting write cannot use a broken connection.
+                nodes.release(connection, is_broken=verdict.is_broken)
+                if slot:
+                    connection.window.leave(slot, verdict.feedback, now())
+            if self.on_attempt and (verdict.error or verdict is _ANSWERED):
+                await self.report(operation, connection, began, verdict.error)
+            if verdict is _ANSWERED:
+                if operation.needs_majority():
+                    nodes.on_served(connection, response.served if is_routed else None)
+                return response
+            await self.pause_or_give_up(operation, verdict.pause)
+
+    def needs_greeting(self, operation: Operation, connection: Connection) -> bool:
+        """Whether a `Ping` must come first, to check the node or to fetch a recent base."""
+        if not connection.is_greeted:
+            return True
+        return operation.needs_base() and now() - connection.base_at > _BASE_GOOD_FOR
+
+    async def greet(self, operation: Operation, connection: Connection) -> None:
+        patience = operation.retry.patience if operation.retry else 1
+        await self.nodes.greet(connection, HANDSHAKE * patience, operation.deadline)
+
+    def silence_limit(self, connection: Connection, factor: int = 1) -> float:
+        """Returns for how long the node may be silent before an attempt is given up."""
+        usual, delay = self._answer_time, connection.window.delay()
+        return _SILENCE * factor + 2 * (usual if usual > delay else delay)
+
+    def note_answer_time(self, took: float) -> None:
+        known = self._answer_time
+        self._answer_time = took if took < known else known + (took - known) / 16
+
+    def judge(
+        self, operation: Operation, connection: Connection, cause: NoGreetingError | CallError
+    ) -> Verdict:
+        """Records a failed attempt in the operation, and avoids its node if that is called for."""
+        if isinstance(cause, DisconnectedError):
+            return Verdict(is_broken=True)
+        retry, address = operation.failed(), connection.address
+        if isinstance(cause, NoGreetingError):
+            retry.on_unreachable(address, str(cause), cause.refusal)
+            why = cause.refusal or UnreachableError(f"{address} {cause}")
+            return Verdict(why, is_broken=connection.failure is not None)
+        error = translate(cause, address, writes=operation.writes())
+        if isinstance(error, RefusedError) and error.reason == "BASE_TOO_OLD":
+            connection.base_at -= _BASE_GOOD_FOR
+        timed_out = cause.code == StatusCode.DEADLINE_EXCEEDED
+        pause = retry.on_error(error, address, timed_out=timed_out)
+        if cause.was_shed():
+            return Verdict(error, retry.back_off(), feedback="congested")
+        if connection.is_silent or error.reason in CANNOT_SERVE:
+            self.nodes.avoid(address)
+        is_broken = connection.is_silent if timed_out else error.reason is None
+        is_congested = isinstance(error, OutcomeUnknownError) or error.reason == "OVERLOADED"
+        return Verdict(error, pause, is_broken, "congested" if is_congested else "none")
+
+    async def report(
+        self, operation: Operation, connection: Connection, began: float, error: Error | None
+    ) -> None:
+        """Tells the program's hook of an attempt that has ended."""
+        if self.on_attempt:
+            await tell(self.on_attempt, operation.count_attempt(connection.address, began, error))
+
+    async def pause_or_give_up(self, operation: Operation, pause: float) -> None:
+        retry = operation.failed()
+        if pause and retry.may_go_on(operation.deadline - now() - pause):
+            await self.closed.wait(pause)
+            pause = 0
+        if not retry.may_go_on(operation.deadline - now() - pause):
+            raise retry.conclude()
+        if self.closed.is_set and retry.is_unanswered:
+            retry.is_over = True
+            raise retry.conclude()
 
     def _begin(self) -> None:
         shared = self.settings, self.runtime, self.guard, self._members
@@ -209,69 +244,22 @@ class Caller:
         self.watch_discovery = Discovery(self.watch_nodes, self.runtime, self.closed)
         self.lock_queues = LockQueues()
         self.snapshot_keeper = SnapshotKeeper(self.runtime, self.closed)
-        self._ids = RequestIds()
+        self.ids = RequestIds()
 
-    async def _run(self, operation: Operation) -> Any:
-        key = operation.request.key if operation.kind in _OF_ONE_KEY else b""
-        if not operation.shared and self.nodes.is_busy():
-            key = b""  # One stream of large messages saves Python more than the hop to the owner.
-        route = operation.request.log if operation.kind in _OF_ONE_LOG else key
-        while True:
-            nodes, retry = self.nodes, operation.retry
-            try:
-                connection = nodes.acquire(retry.passed_over) if retry else nodes.acquire((), route)
-            except ValueError:  # The client was closed meanwhile.
-                if retry is None or not retry.is_unanswered:
-                    raise
-                retry.is_over = True
-                raise retry.conclude() from None
-            if connection is None:
-                pause = operation.failed().begin_again(has_connected=nodes.has_connected)
-            else:
-                response, pause = await self._try_at(nodes, connection, operation)
-                if response is not None:
-                    if operation.needs_majority():
-                        nodes.on_served(connection, response.served if key else None)
-                    return response
-            await self._pause_or_give_up(operation, pause)
-
-    async def _try_at(
-        self, nodes: Nodes, connection: Connection, operation: Operation
-    ) -> tuple[Any, float]:
-        """Returns the response, or None and the pause before the next attempt."""
-        response, pause, is_broken, slot = None, 0.0, False, None
-        feedback: Feedback = "none"
-        error: Error | None = None
-        began = now()
+    def _next_node(self, operation: Operation) -> Connection | None:
+        retry = operation.failed()
         try:
-            if operation.write_bytes > SMALL_WRITE_BYTES:
-                slot = Slot(operation.write_bytes, operation.deadline, self.runtime.signal())
-                if not await self._await_slot(operation, connection, slot):
-                    return None, 0
-                began = now()
-            response, feedback = await self._attempt(operation, connection), "answered"
-        except DisconnectedError:
-            is_broken = True
-            return None, 0
-        except NoGreetingError as why:
-            error = why.refusal or UnreachableError(f"{connection.address} {why}")
-            is_broken = connection.failure is not None
-            operation.failed().on_unreachable(connection.address, str(why), why.refusal)
-        except CallError as status:
-            error = translate(status, connection.address, writes=operation.writes())
-            pause, is_broken, feedback = self._on_status(operation, connection, status, error)
-        finally:
-            nodes.release(connection, is_broken=is_broken)  # Before a waiting write can use it.
-            if slot:
-                connection.window.leave(slot, feedback, now())
-        if self._on_attempt:
-            await tell(self._on_attempt, operation.count_attempt(connection.address, began, error))
-        return response, pause
+            return self.nodes.acquire(retry.passed_over)
+        except ValueError:  # The client was closed meanwhile.
+            if not retry.is_unanswered:
+                raise
+            retry.is_over = True
+            raise retry.conclude() from None
 
     async def _await_slot(self, operation: Operation, connection: Connection, slot: Slot) -> bool:
         """Returns whether to send the write. Its time may run out, or its node may fail."""
         if not connection.is_greeted:
-            await self._greet(operation, connection)
+            await self.greet(operation, connection)
         is_unanswered = operation.retry is not None and operation.retry.is_unanswered
         connection.window.enter(slot, now(), is_unanswered=is_unanswered)
         if slot.admitted_at is not None:
@@ -284,83 +272,61 @@ class Caller:
         retry.not_sent_to = connection.address
         return False
 
-    async def _greet(self, operation: Operation, connection: Connection) -> None:
-        patience = operation.retry.patience if operation.retry else 1
-        await self.nodes.greet(connection, HANDSHAKE * patience, operation.deadline)
-
     async def _attempt(self, operation: Operation, connection: Connection) -> Any:
-        patience = operation.retry.patience if operation.retry else 1
-        needs_base = operation.needs_base()
-        if not connection.is_greeted or (needs_base and _is_base_old(connection)):
-            await self._greet(operation, connection)
-        if operation.write is _NO_ID_YET:
-            operation.write = self._ids.begin()
-            if operation.retry:
-                operation.retry.write = operation.write
-        if write := operation.write:
-            if needs_base:
-                write.base = connection.base
-            sent = operation.request.request_id
-            sent.client, sent.sequence = write.client, write.sequence
-            sent.done_below, sent.base = write.done_below, write.base
-        usual = max(self._answer_time, connection.window.delay())
-        slowness = operation.slowness()
-        began, limit = now(), _SILENCE * slowness * patience + 2 * usual
+        if operation.write:
+            self._identify(operation, operation.write, connection)
+        slowness, patience = (
+            operation.slowness(),
+            operation.retry.patience if operation.retry else 1,
+        )
+        began, limit = now(), self.silence_limit(connection, slowness * patience)
         try:
-            response = await self._send(operation, connection, limit)
+            if operation.alone or (len(connection.users) == 1 and not operation.shared):
+                response = await _call_alone(operation, connection, limit)
+            else:
+                answered = self.runtime.signal()
+                response = await connection.pipeline().call(
+                    operation.kind, operation.request, answered, limit, operation.deadline
+                )
         except CallError as status:
-            if status.code == StatusCode.DEADLINE_EXCEEDED and not status.details:
-                connection.on_timeout(began, limit, operation.deadline)
+            connection.on_status(status, began, limit, operation.deadline)
             raise
         if slowness == 1:
-            took, known = now() - began, self._answer_time
-            self._answer_time = min(took, known + (took - known) / 16)
+            self.note_answer_time(now() - began)
         return response
 
-    def _send(self, operation: Operation, connection: Connection, limit: float) -> Steps[Any]:
-        if operation.alone or (len(connection.users) == 1 and not operation.shared):
-            return _call_alone(operation, connection, limit)
-        return connection.pipeline().call(
-            operation.kind, operation.request, self.runtime.signal(), limit, operation.deadline
-        )
-
-    def _on_status(
-        self, operation: Operation, connection: Connection, status: CallError, error: Error
-    ) -> tuple[float, bool, Feedback]:
-        """Returns the next pause, whether the connection is broken, and what the window learns."""
-        if isinstance(error, RefusedError) and error.reason == "BASE_TOO_OLD":
-            connection.base_at -= _BASE_GOOD_FOR
-        timed_out = status.code == StatusCode.DEADLINE_EXCEEDED
-        pause = operation.failed().on_error(error, connection.address, timed_out=timed_out)
-        if status.was_shed():
-            return operation.failed().back_off(), False, "congested"
-        if connection.is_silent or error.reason in CANNOT_SERVE:
-            self.nodes.avoid(connection.address)
-        is_broken = connection.is_silent if timed_out else error.reason is None
-        is_congested = isinstance(error, OutcomeUnknownError) or error.reason == "OVERLOADED"
-        return pause, is_broken, "congested" if is_congested else "none"
-
-    async def _pause_or_give_up(self, operation: Operation, pause: float) -> None:
-        retry = operation.failed()
-        if pause and retry.may_go_on(operation.deadline - now() - pause):
-            await self.closed.wait(pause)
-            pause = 0
-        if not retry.may_go_on(operation.deadline - now() - pause):
-            raise retry.conclude()
-        if self.closed.is_set and retry.is_unanswered:
-            retry.is_over = True
-            raise retry.conclude()
-
-
-def _is_base_old(connection: Connection) -> bool:
-    return now() - connection.base_at > _BASE_GOOD_FOR
+    def _identify(self, operation: Operation, write: RequestId, connection: Connection) -> None:
+        """Puts the id of a write into its request. The first attempt draws it."""
+        needs_base = operation.needs_base()
+        if write is _NO_ID_YET:
+            write = operation.write = self.ids.begin()
+            if operation.retry:
+                operation.retry.write = write
+        if needs_base:
+            write.base = connection.base
+        sent = operation.request.request_id
+        sent.client, sent.sequence = write.client, write.sequence
+        sent.done_below, sent.base = write.done_below, write.base
 
 
 async def _call_alone(operation: Operation, connection: Connection, limit: float) -> Any:
-    method, parse = _CALLS[operation.kind]
-    seconds = min(limit, operation.deadline - now())
-    answer = await connection.link.call(method, operation.request.SerializeToString(), seconds)
+    kind, request, link = operation.kind, operation.request, connection.link
+    left = operation.deadline - now()
     try:
-        return parse(answer)
-    except DecodeError:
-        raise CallError(StatusCode.INTERNAL, "its answer cannot be read") from None
+        if left > limit + EXCHANGE_OVERRUN and _may_take_a_stream(operation):
+            encode = partial(pipeline.encode, kind, request, 0, limit)
+            message = link.exchange(encode, limit, operation.writes())
+            if message is not None:
+                answer = pb.PipelineResponse.FromString(message).answers[0]
+                return pipeline.response_of(kind, answer)
+        method, parse = _CALLS[kind]
+        return parse(await link.call(method, request.SerializeToString(), min(limit, left)))
+    except DecodeError, IndexError:
+        raise CallError.unreadable() from None
+
+
+def _may_take_a_stream(operation: Operation) -> bool:
+    """After a failure, an operation makes unary calls, which ask the least of a proxy."""
+    if operation.retry or operation.kind in _ONLY_UNARY:
+        return False
+    return operation.write_bytes <= _MOST_EXCHANGED_BYTES

@@ -1,10 +1,13 @@
 """Reads named keys at one moment. proto/README.md has the rules: "Reading many keys"."""
 
+import copy
 from collections.abc import Iterator
+from typing import Any
 
 from ..errors import RefusedError
 from ..v1 import kv_pb2 as pb
 from .caller import Caller
+from .many import Convert
 from .owned_snapshot import RestartBudget, is_lost
 
 MAX_READ_KEYS = 16_384
@@ -12,9 +15,15 @@ _MAX_READ_KEY_BYTES = 4 << 20  # Of all keys together, so that the request fits 
 
 
 async def read_keys(
-    caller: Caller, keys: list[bytes], timeout: float, *, accepts_parts: bool, may_split: bool
-) -> list[pb.GetResponse]:
-    """Returns an answer for each key. With `may_split`, too many keys take several reads."""
+    caller: Caller,
+    keys: list[bytes],
+    convert: Convert,
+    timeout: float,
+    *,
+    accepts_parts: bool,
+    may_split: bool,
+) -> list[Any]:
+    """Returns a result for each key. With `may_split`, too many keys take several reads."""
     distinct = list(dict.fromkeys(keys))
     groups = list(_split(distinct))
     if len(groups) > 1 and not may_split:
@@ -22,11 +31,13 @@ async def read_keys(
             f"the read has {len(distinct)} keys of {sum(map(len, distinct))} bytes, the limit is "
             f"{MAX_READ_KEYS} keys and 4 MiB of keys; read them from a snapshot"
         )
-    answers: list[pb.GetResponse] = []
+    results: list[Any] = []
     for group in groups:
-        answers += await _read(caller, group, timeout, accepts_parts)
-    by_key = dict(zip(distinct, answers, strict=True))
-    return [by_key[key] for key in keys]
+        results += convert(group, await _read(caller, group, timeout, accepts_parts))
+    if len(distinct) == len(keys) == len(results):
+        return results
+    by_key = dict(zip(distinct, results, strict=True))
+    return [copy.copy(by_key[key]) for key in keys]  # A program may change one of its entries.
 
 
 def needs_level_11(error: RefusedError) -> bool:
@@ -39,6 +50,9 @@ def needs_level_11(error: RefusedError) -> bool:
 
 
 def _split(keys: list[bytes]) -> Iterator[list[bytes]]:
+    if 0 < len(keys) <= MAX_READ_KEYS and sum(map(len, keys)) <= _MAX_READ_KEY_BYTES:
+        yield keys
+        return
     first = size = 0
     for position, key in enumerate(keys):
         size += len(key)

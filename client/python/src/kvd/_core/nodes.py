@@ -11,6 +11,7 @@ from collections.abc import Container
 from contextlib import AbstractContextManager
 
 from google.protobuf.message import DecodeError
+from grpc import StatusCode
 
 from ..errors import RefusedError
 from ..v1 import cluster_pb2
@@ -63,27 +64,23 @@ class Connection:
         self.owes_since = math.inf
         """When the oldest attempt began that has timed out since the node last served one."""
         self.is_silent = False
-        self._pipeline: Pipeline | None = None
+        self.shared_stream: Pipeline | None = None
         self._mutex = mutex
         weakref.finalize(self, link.abandon).atexit = False
 
-    def is_busy(self) -> bool:
-        if len(self.users) < _BUSY_USERS or self._pipeline is None:
-            return False
-        return now() - self._pipeline.heard_at < _BUSY_SILENCE
-
-    def on_timeout(self, began: float, limit: float, deadline: float) -> None:
-        """The silence adds up over attempts that have less time than `limit`."""
-        self.owes_since = min(self.owes_since, began)
-        self.is_silent |= began + limit < deadline or self.owes_since + limit <= now()
+    def on_status(self, status: CallError, began: float, limit: float, deadline: float) -> None:
+        """Notes a failed attempt. The silence adds up over those with less time than `limit`."""
+        if status.code == StatusCode.DEADLINE_EXCEEDED and not status.details:
+            self.owes_since = min(self.owes_since, began)
+            self.is_silent |= began + limit < deadline or self.owes_since + limit <= now()
 
     def pipeline(self) -> Pipeline:
-        if (running := self._pipeline) and not running.end:
+        if (running := self.shared_stream) and not running.end:
             return running
         with self._mutex:
-            if self._pipeline is None or self._pipeline.end:
-                self._pipeline = Pipeline(self.link)
-            return self._pipeline
+            if self.shared_stream is None or self.shared_stream.end:
+                self.shared_stream = Pipeline(self.link)
+            return self.shared_stream
 
 
 class Nodes:
@@ -117,15 +114,25 @@ class Nodes:
     def is_busy(self) -> bool:
         """Whether calls that name no key share a stream that is answering."""
         current = self._open.get(self._current)
-        return current is not None and current.is_busy()
+        if current is None or len(current.users) < _BUSY_USERS or current.shared_stream is None:
+            return False
+        return now() - current.shared_stream.heard_at < _BUSY_SILENCE
+
+    def acquire_ready(self, key: bytes, passed_over: Container[str] = ()) -> Connection | None:
+        """Like `acquire`, but only if the first choice is connected, greeted and not avoided."""
+        usual = (key and self._find_owner(key)) or self._open.get(self._current)
+        if usual is None or not usual.is_greeted:
+            return None
+        if usual.address in passed_over or usual.address in self._avoided:
+            return None
+        return usual if self._join(usual) else None
 
     def acquire(self, passed_over: Container[str], key: bytes = b"") -> Connection | None:
         """Returns a connection to give to `release`, or None if all nodes are passed over.
 
         It leads to the owner of `key`, if that is an endpoint that is connected.
         """
-        usual = (key and self._find_owner(key)) or self._open.get(self._current)
-        if usual and usual.address not in passed_over and self._serves(usual) and self._join(usual):
+        if usual := self.acquire_ready(key, passed_over):
             return usual
         with self._mutex:
             while not self._is_closed:
@@ -231,9 +238,6 @@ class Nodes:
         finally:
             self.release(connection, is_broken=is_broken)
 
-    def _serves(self, connection: Connection) -> bool:
-        return connection.is_greeted and connection.address not in self._avoided
-
     def _forget_former_members(self) -> None:
         """A node that has left keeps its connection for as long as that is in use."""
         wanted = {self._current, *self._settings.endpoints, *self._members.addresses()}
@@ -274,8 +278,9 @@ class Nodes:
         return None
 
     def _connection_to(self, name: str) -> Connection | None:
+        node = self.routes.cluster_id, name
         for connection in self._open.copy().values():
-            if connection.node == (self.routes.cluster_id, name):
+            if connection.node == node:
                 return connection
         return None
 

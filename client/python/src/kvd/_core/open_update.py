@@ -12,14 +12,13 @@ class OpenUpdate:
     def __init__(self) -> None:
         self.events: list[Event] = []
         self._bytes = 0
+        self._measured = 0  # How many of the events `_bytes` covers. Most updates need no size.
         self._merge_above = _LEAST_MERGED_BYTES
-
-    def add(self, events: list[Event]) -> None:
-        self.events += events
-        self._bytes += sum(map(_size_of, events))
 
     def merge_if_large(self) -> None:
         """Keeps only each key's last event, if the update has doubled since the last merge."""
+        self._bytes += sum(map(_size_of, self.events[self._measured :]))
+        self._measured = len(self.events)
         if self._bytes <= self._merge_above:
             return
         last = {event.key: event for event in self.events if event.kind != "restart"}
@@ -30,7 +29,7 @@ class OpenUpdate:
             else:
                 last[event.key].catching_up, last[event.key].renewal = True, False
                 self._bytes -= _size_of(event)
-        self.events = kept
+        self.events, self._measured = kept, len(kept)
         self._merge_above = max(2 * self._bytes, _LEAST_MERGED_BYTES)
 
 

@@ -1,13 +1,13 @@
 """The operations on keys. `kvd.aio.Client` inherits them, and `kvd.Client` waits for them."""
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any, Unpack
 
-from ..errors import Error, OutcomeUnknownError, RefusedError
+from ..errors import OutcomeUnknownError, RefusedError
 from ..results import Entry, Outcome, Page, Settlement
 from ..v1 import kv_pb2 as pb
-from . import commit, event_log, readiness, unchecked, writes
+from . import commit, event_log, many, quick_get, readiness, unchecked, writes
 from .arguments import (
     Data,
     Range,
@@ -25,10 +25,9 @@ from .key_dict import KeyDict
 from .key_reads import needs_level_11, read_keys
 from .lock_value import holder_of
 from .prefix_deletion import PrefixDeletion
+from .quick_get import get_options
 from .scan import entry_of
 from .writes import NO_VERSION, Conditions, Item, PutTerms, TouchTerms, names_its_terms
-
-_AT_ONCE = 500  # Of the operations of a call for many keys.
 
 
 class Operations:
@@ -43,8 +42,9 @@ class Operations:
         With `stale`, any replica answers from what it has, even without a majority.
         """
         unchecked.check(self._caller, "get", "get", stale)
-        found = await self._caller.read("get", _get(to_key(key), stale), timeout)
-        return found.value if found.found else None
+        options = get_options(stale) if stale else None
+        found = await quick_get.get(self._caller, to_key(key), options, timeout)
+        return found.value or (b"" if found.found else None)
 
     async def get_entry(
         self, key: Data, *, stale: bool = False, timeout: Seconds | None = None
@@ -52,7 +52,9 @@ class Operations:
         """Like `get`, with the version and the time left."""
         unchecked.check(self._caller, "get_entry", "get", stale)
         key = to_key(key)
-        found = await self._caller.read("get", _get(key, stale, accepts_parts=True), timeout)
+        found = await quick_get.get(
+            self._caller, key, get_options(stale, accepts_parts=True), timeout
+        )
         return entry_of(key, found) if found.found else None
 
     async def exists(
@@ -60,9 +62,8 @@ class Operations:
     ) -> bool:
         """Like `get`, but does not transfer the value."""
         unchecked.check(self._caller, "exists", "get", stale)
-        request = _get(to_key(key), stale)
-        request.omit_value = True
-        return bool((await self._caller.read("get", request, timeout)).found)
+        options = get_options(stale, omit_value=True)
+        return (await quick_get.get(self._caller, to_key(key), options, timeout)).found
 
     @names_its_terms
     async def put(
@@ -229,8 +230,7 @@ class Operations:
         or `stale`, each key is read by itself.
         """
         unchecked.check(self._caller, "get_many", "get_many", stale)
-        answers = await self._get_all(to_keys(keys), stale, atomic, timeout, accepts_parts=False)
-        return [found.value if found.found else None for found in answers]
+        return await self._get_all(keys, stale, atomic, timeout, as_entries=False)
 
     async def get_entries(
         self,
@@ -242,10 +242,7 @@ class Operations:
     ) -> list[Entry | None]:
         """Like `get_many`, with the versions and the times left."""
         unchecked.check(self._caller, "get_entries", "get_many", stale)
-        wanted = to_keys(keys)
-        answers = await self._get_all(wanted, stale, atomic, timeout, accepts_parts=True)
-        pairs = zip(wanted, answers, strict=True)
-        return [entry_of(key, found) if found.found else None for key, found in pairs]
+        return await self._get_all(keys, stale, atomic, timeout, as_entries=True)
 
     async def put_many(
         self,
@@ -254,30 +251,28 @@ class Operations:
         ttl: Seconds | None = None,
         timeout: Seconds | None = None,
     ) -> None:
-        """Puts any number of keys, each by itself. After an error, some may be written."""
-        terms = {} if ttl is None else {"ttl": ttl}
-        requests = [writes.request("put", k, terms, value=to_value(v)) for k, v in values.items()]
-        await self._each(self._caller.write, requests, timeout)
+        """Puts any number of keys, each by itself. The timeout is for each round of 1000 keys.
+
+        After an error, which names its `key`, some of the other keys may be written.
+        """
+        await many.put_each(self._caller, values, ttl, self._caller.timeout(timeout))
 
     async def delete_many(self, keys: Iterable[Data], *, timeout: Seconds | None = None) -> int:
         """Deletes keys, each by itself, and counts those that existed. See `put_many`."""
-        requests = [writes.request("delete", key, {}) for key in to_keys(keys)]
-        return await self._count_written(requests, timeout)
+        return await many.delete_each(self._caller, keys, self._caller.timeout(timeout))
 
     async def delete_prefix(
         self, prefix: Data, *, atomic: bool | None = None, timeout: Seconds | None = None
     ) -> int:
         """Deletes the keys of a prefix, and counts them. The timeout is for each request.
 
-        Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted key by
-        key in up to three passes, so a key that is written meanwhile may stay. With `atomic=True`
-        the call fails instead, and with `atomic=False` it makes one pass and no transaction.
+        Up to 1000 keys are deleted in one transaction. A larger or a busy prefix is deleted in up
+        to three passes, so a key that is written meanwhile may stay. With `atomic=True` the call
+        fails instead, and with `atomic=False` it makes one pass and no transaction.
         """
         seconds = self._caller.timeout(timeout)
         deletion = PrefixDeletion(self._caller, to_deleted_prefix(prefix), seconds)
-        return await deletion.run(
-            to_atomic(atomic), lambda requests: self._count_written(requests, seconds)
-        )
+        return await deletion.run(to_atomic(atomic))
 
     async def scan_page(
         self,
@@ -326,55 +321,38 @@ class Operations:
 
     async def _get_all(
         self,
-        keys: list[bytes],
+        given: Iterable[Data],
         stale: bool,
         atomic: bool | None,
         timeout: Seconds | None,
-        accepts_parts: bool,
-    ) -> list[pb.GetResponse]:
-        seconds = self._caller.timeout(timeout)
+        as_entries: bool,
+    ) -> list[Any]:
+        keys, seconds = to_keys(given), self._caller.timeout(timeout)
+        convert = _entries_of if as_entries else _values_of
         if to_atomic(atomic, stale) is not False:
             try:
                 return await read_keys(
-                    self._caller, keys, seconds, accepts_parts=accepts_parts, may_split=not atomic
+                    self._caller,
+                    keys,
+                    convert,
+                    seconds,
+                    accepts_parts=as_entries,
+                    may_split=not atomic,
                 )
             except RefusedError as error:
                 if atomic or not needs_level_11(error):
                     raise
-        requests = [("get", _get(key, stale, accepts_parts)) for key in keys]
-        return await self._each(self._caller.read, requests, seconds)
-
-    async def _count_written(self, requests: list[tuple[str, Any]], timeout: Seconds | None) -> int:
-        return sum(each.written for each in await self._each(self._caller.write, requests, timeout))
-
-    async def _each(
-        self,
-        send: Callable[..., Awaitable[Any]],
-        requests: list[tuple[str, Any]],
-        timeout: Seconds | None,
-    ) -> list[Any]:
-        errors: list[Exception] = []
-
-        async def run(kind: str, request: Any) -> Any:
-            try:
-                return await send(kind, request, timeout, shared=True)
-            except (Error, ValueError) as error:
-                errors.append(error)
-
-        responses: list[Any] = []
-        for first in range(0, len(requests), _AT_ONCE):
-            part = requests[slice(first, first + _AT_ONCE)]
-            responses += await self._caller.runtime.gather(run(*each) for each in part)
-            if errors:
-                error = max(errors, key=lambda each: isinstance(each, OutcomeUnknownError))
-                error.add_note(f"{len(responses) - len(errors)} of {len(requests)} keys are done")
-                raise error
-        return responses
+        template = get_options(stale, accepts_parts=as_entries)
+        return await many.get_each(self._caller, keys, template, convert, seconds)
 
 
-def _get(key: bytes, stale: bool, accepts_parts: bool = False) -> pb.GetRequest:
-    consistency = pb.CONSISTENCY_STALE if stale else None
-    return pb.GetRequest(key=key, consistency=consistency, accepts_parts=accepts_parts)
+def _values_of(_: list[bytes], answers: Iterable[pb.GetResponse]) -> list[bytes | None]:
+    return [found.value or (b"" if found.found else None) for found in answers]
+
+
+def _entries_of(keys: list[bytes], answers: Iterable[pb.GetResponse]) -> list[Entry | None]:
+    pairs = zip(keys, answers, strict=True)
+    return [entry_of(key, found) if found.found else None for key, found in pairs]
 
 
 def _actual_version(response: Any) -> int | None:

@@ -38,27 +38,27 @@ class RequestIds:
         self._mutex = threading.Lock()
         self._draw()
 
-    def begin(self) -> RequestId:
+    def begin(self, count: int = 1) -> RequestId:
+        """Returns the first of `count` ids with consecutive sequences. They end together."""
         if not self._await_mutex():  # This may be a signal handler that interrupted its holder.
-            return RequestIds().begin()
+            return RequestIds().begin(count)
         with self._mutex:
-            if self._last - self._done_below >= _MOST_REMEMBERED:
+            if self._last + count - self._done_below > _MOST_REMEMBERED:
                 self._draw()
-            self._last += 1
-            return RequestId(self._client, self._last, self._done_below)
+            self._last += count
+            return RequestId(self._client, self._last - count + 1, self._done_below)
 
-    def finish(self, write: RequestId) -> None:
-        """Lets the partitions forget a write whose outcome is known."""
+    def finish(self, write: RequestId, count: int = 1) -> None:
+        """Lets the partitions forget the writes of one `begin`, whose outcomes are known."""
         if write.client != self._client:
             return
         self._await_mutex()
         with self._mutex:
             if write.client != self._client:
                 return
-            self._finished.add(write.sequence)
+            self._finished[write.sequence] = count
             while self._done_below in self._finished:
-                self._finished.remove(self._done_below)
-                self._done_below += 1
+                self._done_below += self._finished.pop(self._done_below)
 
     def abandon(self, write: RequestId) -> None:
         """Has the partitions remember a write that the caller may repeat."""
@@ -84,4 +84,4 @@ class RequestIds:
         self._client = int.from_bytes(os.urandom(8))
         self._last = 0
         self._done_below = 1
-        self._finished: set[int] = set()
+        self._finished: dict[int, int] = {}  # How many writes have ended, by their first sequence.

@@ -5,6 +5,8 @@ from xxhash import xxh3_64_intdigest
 from ..v1 import cluster_pb2
 from ..v1 import kv_pb2 as pb
 
+_TAG_OPENING = ord("{")  # Searching bytes for a number is several times faster than for bytes.
+
 
 def tag_of(key: bytes) -> bytes:
     """Returns b"" if the key has no tag."""
@@ -21,13 +23,15 @@ class Routes:
 
     def owner_of(self, key: bytes) -> str:
         """Returns the name of a node, which is empty if the owner is not known."""
-        return self._owners[self.partition_of(key)]
+        if _TAG_OPENING in key:
+            return self._owners[self.partition_of(key)]
+        return self._owners[xxh3_64_intdigest(key) * len(self._owners) >> 64]
 
     def partition_of(self, key: bytes) -> int:
-        if self._has_tags and b"{" in key:
+        if self._has_tags and _TAG_OPENING in key:
             key = tag_of(key) or key
         return xxh3_64_intdigest(key) * len(self._owners) >> 64  # Its top bits.
 
     def learn(self, served: pb.Served) -> None:
-        if served.partition < len(self._owners):
-            self._owners[served.partition] = served.owner
+        if (partition := served.partition) < len(self._owners):
+            self._owners[partition] = served.owner

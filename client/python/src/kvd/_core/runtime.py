@@ -17,6 +17,11 @@ now: Callable[[], float] = (
     else time.monotonic
 )
 
+STATUS_CODES = {code.value[0]: code for code in grpc.StatusCode}
+
+EXCHANGE_OVERRUN = 0.05
+"""The seconds by which `Link.exchange` may wait longer than it is asked to."""
+
 _CHANNEL_OPTIONS = (
     ("grpc.enable_http_proxy", 0),
     ("grpc.max_receive_message_length", 5 << 20),
@@ -59,9 +64,16 @@ class CallError(Exception):
     @classmethod
     def of(cls, error: Any) -> CallError:
         """Converts a `grpc.RpcError` of either form."""
-        trailers = dict(tuple(error.trailing_metadata() or ()))
-        details = trailers.get("grpc-status-details-bin", b"")
-        return cls(error.code(), error.details() or "", details)
+        return cls.with_trailers(error.code(), error.details(), error.trailing_metadata())
+
+    @classmethod
+    def with_trailers(cls, code: grpc.StatusCode, message: str | None, trailers: Any) -> CallError:
+        details = dict(tuple(trailers or ())).get("grpc-status-details-bin", b"")
+        return cls(code, message or "", details)
+
+    @classmethod
+    def unreadable(cls) -> CallError:
+        return cls(grpc.StatusCode.INTERNAL, "its answer cannot be read")
 
     @classmethod
     def closed(cls) -> CallError:
@@ -118,6 +130,12 @@ class Link(Protocol):
     def is_closed(self) -> bool: ...
 
     async def call(self, method: str, request: bytes, seconds: float) -> bytes: ...
+
+    def exchange(self, encode: Callable[[], bytes], seconds: float, writes: bool) -> bytes | None:
+        """Sends a `PipelineRequest` on a stream that no other call uses, and returns the response.
+
+        Returns None, and sends nothing, if a unary call is the better way.
+        """
 
     def stream(self, method: str, request: bytes) -> Stream: ...
 

@@ -50,6 +50,7 @@ class Scan:
         self._caller = caller
         self._snapshot_owner: object = None
         self._left = to_limit(limit)
+        self._page_keys = _PAGE_ENTRIES
         self._timeout = caller.timeout(timeout)
         self._request = pb.ScanRequest(
             prefix=keys.prefix,
@@ -69,7 +70,16 @@ class Scan:
     def stamped(self) -> Self:
         """For a transaction, which checks only a few pages, and computes with the values."""
         self._request.want_stamp, self._request.max_bytes = True, MAX_PAGE_BYTES
+        self._page_keys = MAX_STAMPED_KEYS
         self._request.accepts_parts = self._request.want != pb.ScanRequest.WANT_VALUES
+        return self
+
+    async def next_versions(self) -> dict[bytes, int]:
+        """Like `next_page`, but returns only the version of each key, which costs less."""
+        return {found.key: found.version for found in (await self._fetch()).entries}
+
+    def with_long_pages(self) -> Self:
+        self._page_keys = MAX_PAGE_KEYS
         return self
 
     def has_more(self) -> bool:
@@ -78,7 +88,12 @@ class Scan:
     async def next_page(self) -> list[Entry]:
         """A page may be empty before the scan `is_done`."""
         has_values = self._request.want == pb.ScanRequest.WANT_VALUES
-        return [entry_of(found.key, found, has_values) for found in (await self._fetch()).entries]
+        return [
+            entry_of(found.key, found, has_values)
+            if found.has_parts
+            else Entry(found.key, found.value, found.version, found.expires_in_ms / 1000 or None)
+            for found in (await self._fetch()).entries
+        ]
 
     async def collect(self, cursor: bytes | None) -> Page:
         """Returns the entries behind the cursor, up to the limit."""
@@ -97,7 +112,7 @@ class Scan:
 
     async def _read_page(self) -> pb.ScanResponse:
         request = self._request
-        request.limit = min(self._left, MAX_STAMPED_KEYS if request.want_stamp else _PAGE_ENTRIES)
+        request.limit = min(self._left, self._page_keys)
         page: pb.ScanResponse = await self._caller.read("scan", request, self._timeout)
         return page
 

@@ -126,14 +126,17 @@ class Table:
         return put is not None and (self._atomic or (put.expires_at or math.inf) > as_of)
 
     def _put(self, event: Event, changes: Changes) -> None:
-        old = self._remove(event.key)
-        self._puts[event.key] = event
+        key = event.key
+        # A new key has nothing to remove, which makes the first state of a mirror much cheaper.
+        is_new = key not in self._puts and self._frozen_as_of is None
+        old = None if is_new else self._remove(key)
+        self._puts[key] = event
         if event.expires_at:
-            self._expiring[event.key] = event
+            self._expiring[key] = event
             self._soonest = min(self._soonest, event.expires_at)
-        self._keys_of[event.partition].add(event.key)
+        self._keys_of[event.partition].add(key)
         if not old or _content_of(old) != _content_of(event):
-            changes.append((event.key, held_value(event)))
+            changes.append((key, held_value(event) if event.has_parts else event.value))
 
     def _remove(self, key: bytes) -> Event | None:
         if self._frozen_as_of is not None:

@@ -106,7 +106,7 @@ class _Call:
         self.silence = 0
         try:
             response = pb.WatchResponse.FromString(message)
-            self._update.add([_event_of(event, self._has_values) for event in response.events])
+            self._update.events += [_event_of(each, self._has_values) for each in response.events]
         except DecodeError, KeyError:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
@@ -114,7 +114,8 @@ class _Call:
                 self._update.merge_if_large()
             return None
         events, self._update = self._update.events, OpenUpdate()
-        times = {partition: ms / 1000 for partition, ms in response.times_ms.items()}
+        times_ms = response.times_ms  # Its `items` is written in Python, and is slower.
+        times = {partition: times_ms[partition] / 1000 for partition in times_ms}
         return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000, times)
 
 
@@ -355,7 +356,8 @@ class BaseWatch:
 
 
 def _event_of(event: Any, has_values: bool) -> Event:
-    is_large = event.has_parts and has_values
+    has_parts = event.has_parts
+    is_large = has_parts and has_values
     return (LargeEvent if is_large else Event)(
         _KINDS[event.kind],
         event.key,
@@ -365,6 +367,6 @@ def _event_of(event: Any, has_values: bool) -> Event:
         event.partition,
         event.catching_up,
         event.end,
-        event.has_parts,
+        has_parts,
         event.renewal,
     )

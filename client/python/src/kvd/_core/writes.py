@@ -99,7 +99,15 @@ class Put(Item):
 
     @names_its_terms
     def __init__(self, key: Data, value: Data, **terms: Unpack[PutTerms]) -> None:
-        super().__init__("put", key, terms, value=to_value(value))
+        value = to_value(value)
+        if terms:
+            super().__init__("put", key, terms, value=value)
+            return
+        # This is the usual item, for which the general way takes three times as long.
+        message = self._message = pb.BatchItem()
+        message.key = self.key = to_key(key)
+        message.put.value = value
+        self._bytes = len(self.key) + len(value)
 
 
 class Delete(Item):
@@ -170,28 +178,33 @@ def request(action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> 
 
 def item_messages(whole: str, given: Iterable[Item]) -> list[pb.BatchItem]:
     """Returns the items in the protocol's order. `whole` is "batch" or "transaction"."""
-    items = sorted(given, key=lambda item: isinstance(item, RangeCheck))
-    ranges = sum(isinstance(item, RangeCheck) for item in items)
-    if ranges and whole == "batch":
-        raise ValueError("a batch cannot check a range; use transact_items")
-    if not items:
-        raise ValueError(f"the {whole} is empty; it has 1 operation to {MAX_ITEMS}")
-    if (keys := len(items) - ranges) > MAX_ITEMS:
-        raise ValueError(f"the {whole} has {keys} operations, the limit is {MAX_ITEMS}")
-    for item in items:
+    appends: list[Append] = []
+    others: list[Item] = []
+    ranges: list[Item] = []
+    for item in given:
         if not isinstance(item, Item):
             raise arguments.wrong_type(
                 "an item", item, "kvd.Put, Delete, Increment, Touch, Append or Check"
             )
-    if (size := size_of(items)) > arguments.MAX_VALUE_BYTES:
+        if isinstance(item, Append):
+            appends.append(item)
+        else:
+            (ranges if isinstance(item, RangeCheck) else others).append(item)
+    if ranges and whole == "batch":
+        raise ValueError("a batch cannot check a range; use transact_items")
+    keys = len(appends) + len(others)
+    if not (keys or ranges):
+        raise ValueError(f"the {whole} is empty; it has 1 operation to {MAX_ITEMS}")
+    if keys > MAX_ITEMS:
+        raise ValueError(f"the {whole} has {keys} operations, the limit is {MAX_ITEMS}")
+    if (size := size_of(appends + others)) > arguments.MAX_VALUE_BYTES:
         message = f"{whole} is {size} bytes, the limit is 4 MiB"
         raise arguments.too_large("items", message, arguments.MAX_VALUE_BYTES)
-    appends = _merge_appends(item for item in items if isinstance(item, Append))
-    return [*appends, *(item._message for item in items if not isinstance(item, Append))]
+    return [*_merge_appends(appends), *[item._message for item in others + ranges]]
 
 
 def size_of(items: Iterable[Item]) -> int:
-    return sum(item._bytes for item in items)
+    return sum([item._bytes for item in items])
 
 
 def _merge_appends(appends: Iterable[Append]) -> Iterable[pb.BatchItem]:
