@@ -54,45 +54,53 @@ Result<Json> Increments(const Client& client, const Json& request) {
   return SumsOf(std::move(calls));
 }
 
-Result<Json> GetMany(const Client& client, const Json& request) {
-  std::vector<client::GetAnswer> answers;
-  const client::ReadOptions options{.timeout = TimeoutOf(request), .atomic = AtomicOf(request)};
-  for (auto& answer : client.GetMany(KeysOf(request), options)) {
-    if (!answer.ok()) return answer.error();
-    answers.push_back(*std::move(answer));
+// Reduces the results of all keys to the one error that the other clients report for such a call.
+// Its message begins with the key at the position of that result.
+template <typename Answer>
+std::optional<client::Error> ErrorOfCall(const std::vector<std::string>& keys,
+                                         const std::vector<Result<Answer>>& results) {
+  std::optional<client::Error> error;
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (results[i].ok()) continue;
+    const bool is_unknown = results[i].error().kind == client::ErrorKind::kOutcomeUnknown;
+    if (error && !is_unknown) continue;
+    error = results[i].error();
+    error->message = absl::CHexEscape(keys.at(i)) + ": " + error->message;
+    if (is_unknown) break;
   }
+  return error;
+}
+
+Result<Json> GetMany(const Client& client, const Json& request) {
+  const std::vector<std::string> keys = KeysOf(request);
+  auto results = client.GetMany(keys, {.timeout = TimeoutOf(request), .atomic = AtomicOf(request)});
+  if (auto error = ErrorOfCall(keys, results)) return *std::move(error);
+  std::vector<client::GetAnswer> answers;
+  answers.reserve(results.size());
+  for (auto& result : results) answers.push_back(*std::move(result));
   return ToJson(answers);
 }
 
-// Reduces the results of all keys to the one error that the other clients report for such a call.
-template <typename Answer>
-std::optional<client::Error> ErrorOfCall(const std::vector<Result<Answer>>& results) {
-  std::optional<client::Error> first;
-  for (const auto& result : results) {
-    if (result.ok()) continue;
-    if (result.error().kind == client::ErrorKind::kOutcomeUnknown) return result.error();
-    if (!first) first = result.error();
-  }
-  return first;
-}
-
 Result<Json> PutMany(const Client& client, const Json& request) {
+  std::vector<std::string> keys;
   std::vector<std::pair<std::string, std::string>> entries;
   for (const Json& entry : request.at("entries")) {
-    entries.emplace_back(BytesOf(entry, "key"), BytesOf(entry, "value"));
+    keys.push_back(BytesOf(entry, "key"));
+    entries.emplace_back(keys.back(), BytesOf(entry, "value"));
   }
   client::PutManyOptions options{.timeout = TimeoutOf(request)};
   if (request.contains("ttl_ms")) options.ttl = milliseconds(request["ttl_ms"].get<int64_t>());
-  if (auto error = ErrorOfCall(client.PutMany(entries, options))) return *std::move(error);
+  if (auto error = ErrorOfCall(keys, client.PutMany(entries, options))) return *std::move(error);
   return Json::object();
 }
 
 Result<Json> DeleteMany(const Client& client, const Json& request) {
-  const auto answers = client.DeleteMany(KeysOf(request), {.timeout = TimeoutOf(request)});
-  if (auto error = ErrorOfCall(answers)) return *std::move(error);
+  const std::vector<std::string> keys = KeysOf(request);
+  const auto results = client.DeleteMany(keys, {.timeout = TimeoutOf(request)});
+  if (auto error = ErrorOfCall(keys, results)) return *std::move(error);
   int deleted = 0;
-  for (const auto& answer : answers) {
-    if (answer->version) ++deleted;
+  for (const auto& result : results) {
+    if (result->version) ++deleted;
   }
   return Json{{"deleted", deleted}};
 }
