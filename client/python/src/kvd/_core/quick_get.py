@@ -12,8 +12,25 @@ from ..v1 import kv_pb2 as pb
 from .arguments import Seconds, to_timeout
 from .caller import Caller
 from .operation import Operation
-from .pipeline import Group, refusal_of, timeout_ms
+from .pipeline import Group, encode, refusal_of, timeout_ms
 from .runtime import EXCHANGE_OVERRUN, CallError, now
+
+_MOST_USES = 200  # A message keeps the memory of every key that it has had.
+
+
+class _SpareMessage:
+    """A `PipelineRequest` with one get, and its parts."""
+
+    __slots__ = ("message", "operation", "request", "uses")
+
+    def __init__(self) -> None:
+        self.message = pb.PipelineRequest()
+        self.operation = self.message.operations.add()
+        self.request = self.operation.get
+        self.uses = 0
+
+
+_spare_messages: list[_SpareMessage] = []  # Threads share it, because each step on it is atomic.
 
 
 def get_options(
@@ -52,8 +69,8 @@ async def get(
             if (answer := group.answers.get(0)) is None:
                 raise pipeline.why_unanswered()
         elif seconds > limit + EXCHANGE_OVERRUN:
-            encode = partial(_encode, key, options, 0, limit)
-            message = connection.link.exchange(encode, limit, False)
+            encoder = partial(_encode, key, options, 0, limit)
+            message = connection.link.exchange(encoder, limit, False)
             if message is not None:
                 answer = pb.PipelineResponse.FromString(message).answers[0]
         if answer is None:
@@ -92,12 +109,18 @@ def _request(key: bytes, options: pb.GetRequest | None) -> pb.GetRequest:
 
 
 def _encode(key: bytes, options: pb.GetRequest | None, tag: int, seconds: float) -> bytes:
-    """Like `pipeline.encode`, but it needs no request to copy."""
-    message = pb.PipelineRequest()
-    operation = message.operations.add()
-    operation.tag = tag
-    operation.timeout_ms = timeout_ms(seconds)
+    """Like `pipeline.encode`. A plain get reuses a message, which costs less than a new one."""
     if options is not None:
-        operation.get.CopyFrom(options)
-    operation.get.key = key
-    return message.SerializeToString()
+        return encode("get", _request(key, options), tag, seconds)
+    try:
+        spare = _spare_messages.pop()
+    except IndexError:
+        spare = _SpareMessage()
+    spare.operation.tag = tag
+    spare.operation.timeout_ms = timeout_ms(seconds)
+    spare.request.key = key
+    encoded = spare.message.SerializeToString()
+    spare.uses += 1
+    if spare.uses < _MOST_USES:
+        _spare_messages.append(spare)
+    return encoded
