@@ -2,15 +2,11 @@
 
 import contextlib
 import math
-import signal
 import socket
 import subprocess
 import sys
-import threading
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 from unittest.mock import Mock
 
 import grpc
@@ -133,33 +129,34 @@ def test_silence_ends_a_call(echo: StandingStreams) -> None:
     assert raised.value.code == grpc.StatusCode.DEADLINE_EXCEEDED
 
 
-def test_an_interrupted_call_leaves_its_stream_to_no_other(
-    echo: StandingStreams, streams: Streams, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def interrupt(_: int, frame: Any) -> None:
-        if frame.f_code.co_name == "_await_event" and not done.is_set():
-            done.set()
-            raise KeyboardInterrupt
+def test_an_interrupted_call_leaves_its_stream_to_no_other(echo_address: str) -> None:
+    """After any interrupted call gRPC never shuts down, so this process could no longer fork."""
+    program = f"""
+        import grpc, signal
+        from kvd import _standing
+        from kvd._core.runtime import open_channel
 
-    def send_signals(thread: int) -> None:
-        while not done.wait(0.5):  # gRPC looks for signals only after 200 ms without one.
-            signal.pthread_kill(thread, signal.SIGUSR1)
+        def interrupt(_, frame):
+            if frame.f_code.co_name == "_await_event":
+                raise KeyboardInterrupt
+            signal.setitimer(signal.ITIMER_REAL, 0.05)
 
-    monkeypatch.setattr(_standing, "now", lambda: 0)
-    done, previous = threading.Event(), signal.signal(signal.SIGUSR1, interrupt)
-    exchange(echo, b"first", PATIENCE)
-    try:
-        with ThreadPoolExecutor() as pool:
-            pool.submit(send_signals, threading.get_ident())
+        def exchange(message):
+            return standing.exchange(lambda: message, {PATIENCE}, lambda: None)
+
+        _standing._SERIES_CALLS, _standing.now = 1, lambda: 0
+        signal.signal(signal.SIGALRM, interrupt)
+        with open_channel(grpc, "{echo_address}", None) as channel:
+            standing = _standing.StandingStreams(channel)
+            exchange(b"first")
             try:
-                with pytest.raises(KeyboardInterrupt):
-                    exchange(echo, b"hang", PATIENCE)
-            finally:
-                done.set()
-    finally:
-        signal.signal(signal.SIGUSR1, previous)
-    assert exchange(echo, b"next", PATIENCE) == b"next"
-    assert streams[-1] is not streams[-2]
+                signal.setitimer(signal.ITIMER_REAL, 0.05)
+                exchange(b"hang")
+            except KeyboardInterrupt:
+                print(exchange(b"next"))
+            standing.end_idle()
+    """
+    assert run_program(program) == "b'next'\n"
 
 
 def test_a_channel_with_interceptors_gets_no_stream(endpoint: str) -> None:
