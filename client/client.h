@@ -33,6 +33,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/answers.h"
@@ -92,7 +93,7 @@ struct Options {
 
   // An attempt is abandoned if the node stays silent for this long beyond its usual response time.
   // The limit doubles after each attempt that times out, and is five times as long for a page of a
-  // scan. If it is zero, only `timeout` limits an attempt.
+  // scan and for a transaction with a range check. If it is zero, only `timeout` limits an attempt.
   Duration try_timeout = std::chrono::milliseconds(300);
 
   // The files for connecting with TLS; nullopt: connect in plaintext.
@@ -151,10 +152,15 @@ struct ReadOptions {
   std::optional<bool> atomic{};  // For GetMany() and Count(), as in ScanOptions.
 };
 
+struct PutManyOptions {
+  std::optional<Duration> timeout{};               // The time limit for the write of each key.
+  std::optional<std::chrono::milliseconds> ttl{};  // For every key. nullopt: they never expire.
+};
+
 struct DeletePrefixOptions {
   std::optional<Duration> timeout{};
 
-  // True: delete all keys in one transaction, or fail. False: scan once, and delete key by key.
+  // True: delete all keys in one transaction, or fail. False: scan once, and delete in batches.
   std::optional<bool> atomic{};
 };
 
@@ -351,6 +357,13 @@ class Client {
   [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
                                                        ReadOptions options = {}) const;
 
+  // Puts several keys, which may be in any partitions. The writes are not atomic together. The
+  // results are in the order of `entries`. If a key is repeated, only its last value is written,
+  // and all its entries get the result of that write.
+  [[nodiscard]] std::vector<Result<PutAnswer>> PutMany(
+      const std::vector<std::pair<std::string, std::string>>& entries,
+      const PutManyOptions& options = {}) const;
+
   // Deletes several keys, which may be in any partitions. The deletions are not atomic together.
   // The results are in the order of `keys`. The first call opens an internal Pipeline.
   [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
@@ -372,9 +385,9 @@ class Client {
 
   // Deletes the keys that begin with `prefix`, which must not be empty, and returns their number.
   // Up to kMaxBatchItems keys are deleted in one transaction. If there are more, or after three
-  // conflicts, it deletes key by key until a scan finds the prefix empty, but for at most three
+  // conflicts, it deletes in batches until a scan finds the prefix empty, but for at most three
   // scans. After an error some keys may then be gone, and another call deletes the rest. The
-  // timeout applies to the transaction, to each page and to each deletion.
+  // timeout applies to the transaction, to each page and to each write.
   Result<uint64_t> DeletePrefix(std::string_view prefix, CallOptions options = {}) const {
     return DeletePrefixWith(prefix, {.timeout = options.timeout});
   }

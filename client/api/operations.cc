@@ -1,6 +1,7 @@
 #include <future>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "client/api/atomic_read.h"
 #include "client/api/submit.h"
 #include "client/client.h"
@@ -78,6 +79,33 @@ Result<std::vector<GetAnswer>> Client::Read(const std::vector<std::string>& keys
 std::vector<Result<GetAnswer>> Client::GetMany(const std::vector<std::string>& keys,
                                                ReadOptions options) const {
   return GetManyKeys(*core_, keys, options);
+}
+
+std::vector<Result<PutAnswer>> Client::PutMany(
+    const std::vector<std::pair<std::string, std::string>>& entries,
+    const PutManyOptions& options) const {
+  // Concurrent writes of one key may be applied in any order, so only its last value is sent.
+  absl::flat_hash_map<std::string_view, size_t> write_of_key;
+  write_of_key.reserve(entries.size());
+  std::vector<std::pair<std::string_view, std::string_view>> writes;
+  writes.reserve(entries.size());
+  for (const auto& [key, value] : entries) {
+    const auto [known, is_new] = write_of_key.try_emplace(key, writes.size());
+    if (is_new) {
+      writes.emplace_back(key, value);
+    } else {
+      writes[known->second].second = value;
+    }
+  }
+  const WriteOptions each{.timeout = options.timeout,
+                          .expiry = options.ttl ? Expiry::Ttl(*options.ttl) : Expiry{}};
+  auto written = SubmitForEach<PutAnswer>(
+      *core_, writes, [&](const auto& write) { return Op::Put(write.first, write.second, each); });
+  if (writes.size() == entries.size()) return written;
+  std::vector<Result<PutAnswer>> results;
+  results.reserve(entries.size());
+  for (const auto& entry : entries) results.push_back(written[write_of_key.at(entry.first)]);
+  return results;
 }
 
 std::vector<Result<DeleteAnswer>> Client::DeleteMany(const std::vector<std::string>& keys,

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <future>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -38,7 +38,7 @@ Result<std::optional<uint64_t>> DeleteInTransaction(const Client& client, const 
 
 struct ScannedKey {
   std::string key;
-  std::optional<Version> if_version{};
+  Version version = 0;
 };
 
 // Holds back the keys of a pass that may be counters of event logs.
@@ -51,17 +51,16 @@ class HeldCounters {
   std::vector<ScannedKey> HoldBack(const ScanPage& page) {
     std::vector<ScannedKey> others;
     for (const ScanEntry& entry : page.entries) {
-      if (KeyTagOf(entry.key) && !ParseEventKey(entry.key)) {
-        held_.push_back({entry.key, entry.version});
-      } else {
-        others.push_back({entry.key});
-      }
+      const bool may_be_counter = KeyTagOf(entry.key) && !ParseEventKey(entry.key);
+      (may_be_counter ? held_ : others).push_back({entry.key, entry.version});
     }
     return others;
   }
 
-  // Returns the held keys whose events cannot come after `last_key`.
-  std::vector<ScannedKey> TakeDue(const std::string& last_key) {
+  // Returns the held keys whose events cannot come after this page, which must not be empty.
+  std::vector<ScannedKey> TakeDue(const ScanPage& page) {
+    if (page.next.empty()) return TakeAll();
+    const std::string& last_key = page.entries.back().key;
     std::vector<ScannedKey> due;
     for (ScannedKey& each : TakeAll()) {
       const bool is_passed = last_key >= each.key + "/99999999999999999999";
@@ -77,34 +76,122 @@ class HeldCounters {
   std::vector<ScannedKey> held_;
 };
 
-// Deletes the keys concurrently, and adds the applied deletions to `deleted`. Returns the first
-// error, if there is one.
-std::optional<Error> DeleteAndCount(Core& core, const std::vector<ScannedKey>& keys,
-                                    CallOptions options, uint64_t& deleted) {
-  std::vector<std::future<Result<DeleteAnswer>>> futures;
-  futures.reserve(keys.size());
-  for (const ScannedKey& each : keys) {
-    const WriteOptions write{.timeout = options.timeout, .if_version = each.if_version};
-    futures.push_back(SubmitForFuture<DeleteAnswer>(core, Op::Delete(each.key, write)));
-  }
-  std::optional<Error> error;
-  for (auto& future : futures) {
-    const auto answer = future.get();
-    if (answer.ok() && answer->version) ++deleted;
-    if (!answer.ok() && !error) error = answer.error();
-  }
-  return error;
+// Keeps the first error, but prefers an unknown outcome: after any other error, the caller may
+// conclude that the count of deleted keys is exact.
+void KeepErrorToReport(std::optional<Error>& kept, const Error& error) {
+  const auto is_unknown = [](const Error& each) { return each.kind == ErrorKind::kOutcomeUnknown; };
+  if (!kept || (is_unknown(error) && !is_unknown(*kept))) kept = error;
 }
 
-// Deletes the keys that one plain scan finds, and adds those that existed to `deleted`. Returns
-// whether the scan has found any key.
-Result<bool> DeleteScannedKeys(const Client& client, Core& core, const KeyRange& range,
-                               CallOptions options, uint64_t& deleted) {
+// Deletes scanned keys with one batch for each partition, and counts those that existed.
+class ScannedKeyDeleter {
+ public:
+  using Keys = std::vector<ScannedKey>;
+
+  // What happens to a key that has been written since the scan.
+  enum class IfChanged : bool { kDelete, kKeep };
+
+  ScannedKeyDeleter(const Client& client, Core& core, CallOptions options)
+      : client_(client), core_(core), options_(options) {}
+
+  std::optional<Error> Delete(Keys keys, IfChanged if_changed) {
+    Keys singles;
+    const std::vector<Keys> batches = GroupByPartition(std::move(keys), singles);
+    if (auto error = DeleteBatches(batches, singles)) return error;
+    return DeleteSingles(singles, if_changed);
+  }
+
+  [[nodiscard]] uint64_t deleted() const { return deleted_; }
+
+ private:
+  // Returns the batches. A key that is alone, or whose partition is unknown, goes to `singles`.
+  std::vector<Keys> GroupByPartition(Keys keys, Keys& singles) {
+    if (keys.size() > 1 && !std::exchange(has_asked_for_ring_, true)) {
+      if (const auto ring = client_.GetRing(options_); ring.ok())
+        placement_ = ring->key_placement();
+    }
+    if (!placement_) {
+      singles = std::move(keys);
+      return {};
+    }
+    std::vector<Keys> batches;
+    std::map<PartitionId, Keys> unfilled;
+    for (ScannedKey& each : keys) {
+      Keys& batch = unfilled[placement_->PartitionOf(each.key)];
+      batch.push_back(std::move(each));
+      if (batch.size() == kMaxBatchItems) batches.push_back(std::exchange(batch, {}));
+    }
+    for (auto& [partition, batch] : unfilled) {
+      if (batch.size() == 1) {
+        singles.push_back(std::move(batch.front()));
+      } else if (!batch.empty()) {
+        batches.push_back(std::move(batch));
+      }
+    }
+    return batches;
+  }
+
+  // Adds the keys of each batch that is not written to `singles`. A batch does not say which keys
+  // existed, so it checks the version of each key.
+  std::optional<Error> DeleteBatches(const std::vector<Keys>& batches, Keys& singles) {
+    const auto answers = SubmitForEach<BatchAnswer>(core_, batches, [&](const Keys& batch) {
+      std::vector<BatchItem> items;
+      items.reserve(batch.size());
+      for (const ScannedKey& each : batch) {
+        items.push_back({.key = each.key, .if_version = each.version});
+      }
+      return Op::Batch(items, {.timeout = options_.timeout});
+    });
+    std::optional<Error> error;
+    for (size_t i = 0; i < batches.size(); ++i) {
+      const Result<BatchAnswer>& answer = answers[i];
+      if (answer.ok() && answer->written()) {
+        deleted_ += batches[i].size();
+      } else if (answer.ok() ||
+                 (answer.error().kind == ErrorKind::kRefused && !IsOutage(answer.error()))) {
+        singles.insert(singles.end(), batches[i].begin(), batches[i].end());
+      } else {
+        KeepErrorToReport(error, answer.error());
+      }
+    }
+    return error;
+  }
+
+  std::optional<Error> DeleteSingles(const Keys& keys, IfChanged if_changed) {
+    const auto answers = SubmitForEach<DeleteAnswer>(core_, keys, [&](const ScannedKey& each) {
+      WriteOptions write{.timeout = options_.timeout};
+      if (if_changed == IfChanged::kKeep) write.if_version = each.version;
+      return Op::Delete(each.key, write);
+    });
+    std::optional<Error> error;
+    for (const Result<DeleteAnswer>& answer : answers) {
+      if (!answer.ok()) {
+        KeepErrorToReport(error, answer.error());
+      } else if (answer->version) {
+        ++deleted_;
+      }
+    }
+    return error;
+  }
+
+  const Client& client_;
+  Core& core_;
+  const CallOptions options_;
+  bool has_asked_for_ring_ = false;
+  std::optional<KeyPlacement> placement_;
+  uint64_t deleted_ = 0;
+};
+
+// Deletes the keys that one plain scan finds. Returns whether the scan has found any key.
+Result<bool> DeleteScannedKeys(const Client& client, const KeyRange& range, CallOptions options,
+                               ScannedKeyDeleter& deleter) {
+  using IfChanged = ScannedKeyDeleter::IfChanged;
+  // A longer page has more keys for each batch.
   ScanIterator scan(client, range,
-                    {.timeout = options.timeout, .want = Want::kHeads, .atomic = false});
-  const auto remove = [&](const std::vector<ScannedKey>& keys) {
-    return DeleteAndCount(core, keys, options, deleted);
-  };
+                    {.timeout = options.timeout,
+                     .want = Want::kHeads,
+                     .limit = kMaxPageEntries,
+                     .atomic = false});
   HeldCounters counters;
   bool has_found = false;
   while (true) {
@@ -113,11 +200,12 @@ Result<bool> DeleteScannedKeys(const Client& client, Core& core, const KeyRange&
     if (!*page) break;
     if ((*page)->entries.empty()) continue;
     has_found = true;
-    if (auto error = remove(counters.HoldBack(**page))) return *std::move(error);
-    if (auto error = remove(counters.TakeDue((*page)->entries.back().key)))
-      return *std::move(error);
+    auto error = deleter.Delete(counters.HoldBack(**page), IfChanged::kDelete);
+    if (error) return *std::move(error);
+    error = deleter.Delete(counters.TakeDue(**page), IfChanged::kKeep);
+    if (error) return *std::move(error);
   }
-  if (auto error = remove(counters.TakeAll())) return *std::move(error);
+  if (auto error = deleter.Delete(counters.TakeAll(), IfChanged::kKeep)) return *std::move(error);
   return has_found;
 }
 
@@ -143,13 +231,13 @@ Result<uint64_t> Client::DeletePrefixWith(std::string_view prefix,
     if (!all.ok() && options.atomic == true) return all.error();
     if (!all.ok() && !MayDeleteInBatchesAfter(all.error())) return PartlyDeleted(all.error(), 0);
   }
-  uint64_t deleted = 0;
+  ScannedKeyDeleter deleter(*this, *core_, {options.timeout});
   for (int passes = options.atomic == false ? 1 : kPrefixDeletionPasses; passes > 0; --passes) {
-    const auto has_found = DeleteScannedKeys(*this, *core_, range, {options.timeout}, deleted);
-    if (!has_found.ok()) return PartlyDeleted(has_found.error(), deleted);
+    const auto has_found = DeleteScannedKeys(*this, range, {options.timeout}, deleter);
+    if (!has_found.ok()) return PartlyDeleted(has_found.error(), deleter.deleted());
     if (!*has_found) break;
   }
-  return deleted;
+  return deleter.deleted();
 }
 
 }  // namespace kvd::client

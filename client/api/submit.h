@@ -4,10 +4,11 @@
 #pragma once
 
 #include <future>
-#include <string>
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/blocking_counter.h"
 #include "client/engine/core.h"
 
 namespace kvd::client {
@@ -22,18 +23,27 @@ std::future<Result<Answer>> SubmitForFuture(Core& core, Result<Op> op) {
   return future;
 }
 
-// Runs one operation per key and returns the results. Submits all before it waits for any.
-template <typename Answer, typename MakeOp>
-std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<std::string>& keys,
+// Runs one operation for each item, and returns the results in the order of the items. It submits
+// all operations, and then waits once, for the last result.
+template <typename Answer, typename Item, typename MakeOp>
+std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<Item>& items,
                                           MakeOp make_op) {
-  std::vector<std::future<Result<Answer>>> futures;
-  futures.reserve(keys.size());
-  for (const std::string& key : keys)
-    futures.push_back(SubmitForFuture<Answer>(core, make_op(key)));
-  std::vector<Result<Answer>> results;
-  results.reserve(keys.size());
-  for (auto& future : futures) results.push_back(future.get());
-  return results;
+  struct Call {
+    explicit Call(size_t count) : results(count, Error{}), unfinished(static_cast<int>(count)) {}
+
+    std::vector<Result<Answer>> results;  // Each callback writes only its own element.
+    absl::BlockingCounter unfinished;
+  };
+  // The callbacks share the ownership, because an exception may end this function before them.
+  const auto call = std::make_shared<Call>(items.size());
+  for (size_t i = 0; i < items.size(); ++i) {
+    core.Submit<Answer>(make_op(items[i]), [call, i](Result<Answer> result) {
+      call->results[i] = std::move(result);
+      call->unfinished.DecrementCount();
+    });
+  }
+  call->unfinished.Wait();
+  return std::move(call->results);
 }
 
 }  // namespace kvd::client

@@ -70,11 +70,17 @@ struct Op {
     return request->has_read_events() || request->has_trim_events();
   }
 
+  // Whether it is a transaction with a range check. Such checks come after all other items.
+  [[nodiscard]] bool checks_ranges() const {
+    const auto& items = request->transact().items();
+    return !items.empty() && items.rbegin()->has_range();
+  }
+
   // Whether the nodes need about as long for it as for a page of a scan.
   [[nodiscard]] bool reads_much() const {
     const v1::ReadRequest& read = request->read();
-    return scans() || covers_events() || std::cmp_greater(read.keys_size(), kMaxBatchItems) ||
-           !read.snapshot().empty();
+    return scans() || covers_events() || checks_ranges() ||
+           std::cmp_greater(read.keys_size(), kMaxBatchItems) || !read.snapshot().empty();
   }
 
   [[nodiscard]] bool is_stale() const {

@@ -106,7 +106,7 @@ void PipelineCore::Submit(Op op, std::unique_ptr<AttemptTrace> trace, Finish fin
       .writes = op.writes(),
       .persistent = true,
       .timeout = op.options.timeout.value_or(settings_.timeout),
-      .try_timeout = settings_.try_timeout * (op.scans() ? Retry::kPageTimeFactor : 1)};
+      .try_timeout = settings_.try_timeout * (op.reads_much() ? Retry::kPageTimeFactor : 1)};
   std::shared_ptr<PipelineStream> to_flush;  // It may be dropped once the lock is free.
   {
     absl::MutexLock lock(&mu_);

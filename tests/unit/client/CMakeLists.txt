@@ -15,7 +15,7 @@ kvd_test(client_test EXCEPTIONS
           shared_call_test.cc transaction_test.cc wait_ready_test.cc write_ids_test.cc
           scanned_ranges_test.cc session_partition_test.cc one_state_test.cc event_merger_test.cc
           append_test.cc commit_items_test.cc event_picker_test.cc lock_value_test.cc
-          mirror_syncs_test.cc outage_hold_test.cc range_turns_test.cc
+          mirror_syncs_test.cc outage_hold_test.cc range_turns_test.cc many_keys_test.cc
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test

@@ -47,7 +47,8 @@ class FakeKvd {
     uint64_t base = 0;            // That Ping and GetRing issue.
     std::string cluster = "demo";
 
-    int goaway_after_ms = 0;  // Each connection then takes no further calls. 0: never.
+    int goaway_after_ms = 0;   // Each connection then takes no further calls. 0: never.
+    bool denies_ring = false;  // GetRing fails with PERMISSION_DENIED.
   };
 
   // A request id as it arrived.
