@@ -398,8 +398,10 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
   const auto meet = [&](const partition::Intent& intent) {
     if (claim.attempt == intent.attempt) return;
     Inquiry& inquiry = partition.inquiries.at(intent.vote);
+    // A Prepare loses its place if the Finish has filled the log. The next attempt of a transaction
+    // that has yielded would then get ahead of it, again and again.
     const bool is_passed = claim.kind == Claim::Kind::kPrepare && inquiry.is_finish_proposed &&
-                           claim.blocked_by != intent.vote;
+                           !inquiry.must_yield && claim.blocked_by != intent.vote;
     if (is_passed) return;
     meets = true;
     requests_.Find(place.second)->awaited_home = intent.attempt.home;

@@ -94,7 +94,8 @@ class LockTable {
   [[nodiscard]] std::vector<PartitionId> TakeClaimed() { return std::exchange(claimed_, {}); }
 
   // Lets Prepares pass the intent with this vote. They get into the log behind its Finish, so the
-  // applier has removed it when it tests their locks. REQUIRES: Of() has it.
+  // applier has removed it when it tests their locks. An intent that was asked to yield is not
+  // passed. REQUIRES: Of() has it.
   void OnFinishProposed(PartitionId partition, Index vote);
 
   // nullptr if there is no such claim, or no longer.
