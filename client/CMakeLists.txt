@@ -14,15 +14,18 @@ kvd_module(client EXCEPTIONS
           transactions/transaction.cc transactions/transaction_run.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/lock_value.cc codec/walk_position.cc
-          engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc
-          engine/attempt_trace.cc engine/cluster_guard.cc engine/hot_keys.cc engine/lock_queues.cc
-          engine/core.cc engine/discovery.cc engine/pipeline_core.cc engine/pipeline_stream.cc
-          engine/pipeline_streams.cc
-          engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
-          engine/restart.cc engine/send_window.cc engine/watch_filter.cc engine/write_ids.cc
-          engine/event_merger.cc
-          net/connection.cc net/credentials.cc net/dial.cc net/endpoint_list.cc net/failover.cc
-          net/fork.cc net/handshake.cc net/seal.cc
+          core/core.cc core/hot_keys.cc core/lock_queues.cc
+          watch/event_merger.cc watch/restart.cc watch/watch_filter.cc watch/watch_session.cc
+          watch/watch_stream.cc
+          transport/attempt_trace.cc transport/engine_driver.cc transport/member_updates.cc
+          transport/pipeline_stream.cc transport/stream_transport.cc transport/tasks.cc
+          transport/unary_call.cc
+          engine/attempts.cc engine/bases.cc engine/cluster_guard.cc engine/engine.cc
+          engine/nobody_answered.cc engine/node_choice.cc engine/node_table.cc engine/retry.cc
+          engine/route.cc engine/routes.cc engine/send_queue.cc engine/send_window.cc
+          engine/write_ids.cc
+          net/connection.cc net/credentials.cc net/dial.cc net/dialer.cc net/fork.cc
+          net/handshake.cc net/seal.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable
   PRIVATE fmt::fmt absl::flat_hash_map absl::strings absl::synchronization kvd_proto
           OpenSSL::Crypto OpenSSL::SSL)

@@ -6,7 +6,7 @@
 
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "common/bytes.h"
 #include "common/standby_message.h"
 #include "config/access_message.h"

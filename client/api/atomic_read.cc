@@ -10,7 +10,7 @@
 #include "client/api/snapshot_restarts.h"
 #include "client/api/submit.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "common/features.h"
 
 namespace kvd::client {

@@ -8,7 +8,7 @@
 #include "client/api/range_walk.h"
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 namespace {
@@ -83,7 +83,6 @@ Result<Ring> Client::GetRing(CallOptions options) const {
   const std::string& endpoint = reply->answered.endpoint;
   auto ring = FromProto(reply->response);
   if (!ring) return Nonsense("a ring", endpoint);
-  core_->Learn(*ring);
   ring->endpoint = endpoint;
   return *std::move(ring);
 }

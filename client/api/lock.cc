@@ -8,10 +8,10 @@
 #include "client/api/lock_keeper.h"
 #include "client/codec/lock_value.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
-#include "client/engine/warning.h"
-#include "client/engine/write_ids.h"
+#include "client/core/core.h"
+#include "client/net/entropy.h"
 #include "client/net/fork.h"
+#include "client/transport/warning.h"
 #include "common/bytes.h"
 
 namespace kvd::client {

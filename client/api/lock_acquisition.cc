@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "client/codec/decode.h"
-#include "client/engine/write_ids.h"
+#include "client/net/entropy.h"
 #include "client/watch.h"
 #include "common/bytes.h"
 #include "common/random.h"

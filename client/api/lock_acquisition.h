@@ -4,7 +4,7 @@
 #pragma once
 
 #include "client/api/lock_keeper.h"
-#include "client/engine/lock_queues.h"
+#include "client/core/lock_queues.h"
 #include "client/lock.h"
 
 namespace kvd::client {

@@ -7,7 +7,7 @@
 
 #include "absl/time/time.h"
 #include "client/codec/translate.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/net/fork.h"
 #include "common/bytes.h"
 

@@ -16,7 +16,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/api/boot_time.h"
 #include "client/client.h"
-#include "client/engine/lock_queues.h"
+#include "client/core/lock_queues.h"
 #include "client/result.h"
 #include "common/clock.h"
 #include "common/types.h"

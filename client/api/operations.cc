@@ -5,7 +5,7 @@
 #include "client/api/atomic_read.h"
 #include "client/api/submit.h"
 #include "client/client.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/pipeline.h"
 
 namespace kvd::client {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "common/hash.h"
 
 namespace kvd::client {

@@ -5,7 +5,7 @@
 
 #include "client/codec/op.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "common/check.h"
 
 namespace kvd::client {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 

@@ -11,7 +11,7 @@
 #include "client/api/submit.h"
 #include "client/client.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/scan.h"
 #include "client/transaction.h"
 #include "common/event_log.h"

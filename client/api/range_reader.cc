@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 namespace {

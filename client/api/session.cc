@@ -14,7 +14,7 @@
 #include "client/api/time_limit.h"
 #include "client/codec/from_proto.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/net/fork.h"
 
 namespace kvd::client {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/synchronization/blocking_counter.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 

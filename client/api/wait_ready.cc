@@ -5,7 +5,7 @@
 
 #include "client/api/time_limit.h"
 #include "client/client.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 namespace {

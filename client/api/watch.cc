@@ -3,16 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/engine/core.h"
-#include "client/engine/watch_session.h"
+#include "client/core/core.h"
 #include "client/net/fork.h"
+#include "client/watch/watch_session.h"
 
 namespace kvd::client {
 
 Watcher::Watcher(const Client& client, WatchedKeys keys, WatchOptions options)
-    : session_(std::make_unique<WatchSession>(
-          client.core_->EndpointsForWatch(), client.core_->guard(), std::move(keys),
-          std::move(options), client.core_->timeout(), client.core_->accepts_parts())) {}
+    : session_(std::make_unique<WatchSession>(client.core_->PoolForWatch(), std::move(keys),
+                                              std::move(options), client.core_->timeout(),
+                                              client.core_->accepts_parts())) {}
 Watcher::Watcher(Watcher&&) noexcept = default;
 Watcher& Watcher::operator=(Watcher&&) noexcept = default;
 Watcher::~Watcher() {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/engine/errors.h"
 #include "common/check.h"
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
@@ -16,9 +17,6 @@ namespace kvd::client {
 namespace {
 
 constexpr std::string_view kDomain = "kvd";
-
-// The key of Error::metadata for WasShed().
-constexpr const char* kShed = "shed";
 
 // The key of Error::metadata for BlameOldNode().
 constexpr const char* kUnimplemented = "unimplemented";
@@ -169,10 +167,6 @@ std::optional<RequestId> IdToRepeat(const Error& error) {
 Error BlameOldNode(Error error) {
   if (error.kind != ErrorKind::kFault || !error.metadata.contains(kUnimplemented)) return error;
   return UnknownToNode(error.endpoint);
-}
-
-bool WasShed(const Error& error) {
-  return error.metadata.contains(kShed);
 }
 
 }  // namespace kvd::client

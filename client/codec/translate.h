@@ -43,7 +43,4 @@ struct SentCall {
 // know the method, and any other error unchanged.
 [[nodiscard]] Error BlameOldNode(Error error);
 
-// Whether the node's gRPC has cancelled the call to free memory. A write may have been applied.
-[[nodiscard]] bool WasShed(const Error& error);
-
 }  // namespace kvd::client

@@ -3,11 +3,11 @@
 namespace kvd::client {
 
 Attempts::Attempts(const Retry::Options& options, const std::optional<RequestId>& given_id,
-                   WriteNames& names, Deadline now)
+                   WriteNames& names, Instant now)
     : options_(options),
       names_(names),
       began_(now),
-      deadline_(options.timeout == Duration::zero() ? Deadline::max() : now + options.timeout),
+      deadline_(options.timeout == Duration::zero() ? Instant::max() : now + options.timeout),
       id_(given_id.value_or(RequestId())) {
   options_.sent_before = given_id.has_value();
 }
@@ -22,7 +22,7 @@ Retry& Attempts::retry() {
   return *retry_;
 }
 
-Retry::Step Attempts::OnError(const Error& error, size_t node, Deadline now) {
+Retry::Step Attempts::OnError(const Error& error, NodeIndex node, Instant now) {
   const Retry::Step step = retry().OnError(error);
   if (now >= deadline_) return Retry::Step::kStop;
   if (step == Retry::Step::kNeverHere) never_there_.insert(node);
@@ -34,19 +34,13 @@ Retry::Step Attempts::OnError(const Error& error, size_t node, Deadline now) {
   return step;
 }
 
-void Attempts::OnNotAdmitted(const Error& error, size_t node) {
+bool Attempts::OnNotAdmitted(const Error& error, NodeIndex node) {
   passed_over_.insert(node);
-  if (error.reason == Reason::kNodeJoining) {
-    (void)retry().OnError(error);
-  } else {
+  if (error.reason == Reason::kWrongCluster || error.reason == Reason::kNodeTooOld) {
     retry().OnUnreachable(error);
+    return true;
   }
-}
-
-bool Attempts::OnUnreachable(const Error& error, bool may_connect) {
-  retry().OnUnreachable(error);
-  passed_over_ = never_there_;
-  return retry().MayAskAgain(may_connect);
+  return retry().OnError(error) != Retry::Step::kStop;
 }
 
 void Attempts::OnAnswered() {

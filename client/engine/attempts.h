@@ -4,38 +4,36 @@
 // Pure: the time comes from the caller. Threading: confined to its owner.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <set>
 #include <string_view>
 
 #include "client/engine/bases.h"
+#include "client/engine/events.h"
 #include "client/engine/retry.h"
 #include "client/engine/write_ids.h"
-#include "client/net/resolve.h"
 
 namespace kvd::client {
 
-// The state from which a client builds the request ids of its writes. Thread-safe.
+// The state from which a client builds the request ids of its writes.
 struct WriteNames {
-  WriteIds ids{DrawClientNumber};
-  Bases bases;
+  WriteIds ids;
+  Bases bases{};
 };
 
 class Attempts {
  public:
   // `given_id`: the caller's id for a write. Without one, ChooseId() takes an id from `names`.
   Attempts(const Retry::Options& options, const std::optional<RequestId>& given_id,
-           WriteNames& names, Deadline now);
+           WriteNames& names, Instant now);
 
-  [[nodiscard]] Deadline deadline() const { return deadline_; }
+  [[nodiscard]] Instant deadline() const { return deadline_; }
   [[nodiscard]] const RequestId& id() const { return id_; }
   [[nodiscard]] bool owns_id() const { return options_.writes && !options_.sent_before; }
   [[nodiscard]] bool is_unanswered() const { return retry_ && retry_->is_unanswered(); }
 
-  // The nodes that this operation skips until all others have been tried. Each node is identified
-  // by the number that was passed to OnError() as `node`.
-  [[nodiscard]] std::set<size_t>& passed_over() { return passed_over_; }
+  // The nodes that this operation skips until all others have been tried.
+  [[nodiscard]] std::set<NodeIndex>& passed_over() { return passed_over_; }
 
   // How long the next attempt may take; zero: no limit.
   [[nodiscard]] Duration TryTimeout() const {
@@ -43,7 +41,7 @@ class Attempts {
   }
 
   // Whether another attempt may begin; see Retry::LeastTime().
-  [[nodiscard]] bool HasTimeAt(Deadline now) const {
+  [[nodiscard]] bool HasTimeAt(Instant now) const {
     return now + (retry_ ? retry_->LeastTime() : Duration::zero()) < deadline_;
   }
 
@@ -57,14 +55,14 @@ class Attempts {
 
   // Records a failed attempt and returns what to do next. If that is kNewBase, id().base now holds
   // the base that the refusing node suggested, or 0 if it suggested none.
-  [[nodiscard]] Retry::Step OnError(const Error& error, size_t node, Deadline now);
+  [[nodiscard]] Retry::Step OnError(const Error& error, NodeIndex node, Instant now);
 
-  // Records that the ClusterGuard did not admit a node, to which nothing was sent.
-  void OnNotAdmitted(const Error& error, size_t node);
+  // Records that a node was reached but not admitted, so that nothing was sent to it. Returns false
+  // if its refusal rules out further attempts.
+  [[nodiscard]] bool OnNotAdmitted(const Error& error, NodeIndex node);
 
-  // Call when no node is left to try. Returns whether to try all nodes again after Retry::Pause().
-  // Pass true for `may_connect` if the client has connected before, or is connecting right now.
-  [[nodiscard]] bool OnUnreachable(const Error& error, bool may_connect);
+  // Lets the operation try all nodes again, except those that are not kvd.
+  void BeginRound() { passed_over_ = never_there_; }
 
   // Call exactly one of these two to end the operation. GiveUp() REQUIRES: an attempt has failed.
   void OnAnswered();
@@ -73,12 +71,12 @@ class Attempts {
  private:
   Retry::Options options_;
   WriteNames& names_;
-  const Deadline began_;
-  const Deadline deadline_;
+  const Instant began_;
+  const Instant deadline_;
   RequestId id_;
   std::optional<Retry> retry_;
-  std::set<size_t> passed_over_;
-  std::set<size_t> never_there_;
+  std::set<NodeIndex> passed_over_;
+  std::set<NodeIndex> never_there_;
 };
 
 }  // namespace kvd::client

@@ -11,30 +11,25 @@ Index BaseNamedBy(const Error& refusal) {
   return named == refusal.metadata.end() ? 0 : config::ParseNumber(named->second).value_or(0);
 }
 
-void Bases::LearnIssued(uint64_t base, Time now) {
-  const absl::MutexLock lock(&mu_);
+void Bases::LearnIssued(uint64_t base, Instant now) {
   issued_ = base;
   issued_at_ = now;
 }
 
 void Bases::ForgetIssued() {
-  const absl::MutexLock lock(&mu_);
   issued_ = 0;
 }
 
-Duration Bases::AgeAt(Time now) const {
-  const absl::MutexLock lock(&mu_);
+Duration Bases::AgeAt(Instant now) const {
   return issued_at_ ? now - *issued_at_ : Duration::max();
 }
 
 void Bases::Learn(PartitionId partition, Index index) {
-  const absl::MutexLock lock(&mu_);
   Index& known = known_[partition];
   known = std::max(known, index);
 }
 
 void Bases::Learn(const Ring& ring) {
-  const absl::MutexLock lock(&mu_);
   placement_ = ring.key_placement();
   for (uint32_t p = 0; p < placement_->partitions; ++p) {
     Index& known = known_[PartitionId{p}];
@@ -43,7 +38,6 @@ void Bases::Learn(const Ring& ring) {
 }
 
 Index Bases::Of(std::string_view key) const {
-  const absl::MutexLock lock(&mu_);
   if (issued_ != 0 || !placement_) return issued_;
   const auto it = known_.find(placement_->PartitionOf(key));
   return it == known_.end() ? 0 : placement_->BaseFromIndex(key, it->second);

@@ -6,7 +6,7 @@
 // valid for every key. If the client has none, or after a timestamp was refused, a write uses the
 // highest log index of its partition seen in the ring or in responses.
 //
-// Threading: thread-safe, by one lock held for a few instructions.
+// Pure. Threading: confined to its owner.
 #pragma once
 
 #include <chrono>
@@ -14,9 +14,7 @@
 #include <optional>
 #include <string_view>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
-#include "absl/synchronization/mutex.h"
 #include "client/answers.h"
 #include "client/error.h"
 #include "common/clock.h"
@@ -30,32 +28,29 @@ namespace kvd::client {
 
 class Bases {
  public:
-  using Time = std::chrono::steady_clock::time_point;
-
   static constexpr Duration kGoodFor = std::chrono::seconds(10);
 
   // Records the base that a node has issued.
-  void LearnIssued(uint64_t base, Time now) ABSL_LOCKS_EXCLUDED(mu_);
-  void ForgetIssued() ABSL_LOCKS_EXCLUDED(mu_);
+  void LearnIssued(uint64_t base, Instant now);
+  void ForgetIssued();
 
   // The time since the last LearnIssued(); Duration::max() if there was none.
-  [[nodiscard]] Duration AgeAt(Time now) const ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] Duration AgeAt(Instant now) const;
 
   // Records that the log of `partition` has reached `index`. The highest index is kept.
-  void Learn(PartitionId partition, Index index) ABSL_LOCKS_EXCLUDED(mu_);
+  void Learn(PartitionId partition, Index index);
 
   // Records the log indexes of all partitions, and how keys map to partitions.
-  void Learn(const Ring& ring) ABSL_LOCKS_EXCLUDED(mu_);
+  void Learn(const Ring& ring);
 
   // The base for a write of `key`; 0 if none is known.
-  [[nodiscard]] Index Of(std::string_view key) const ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] Index Of(std::string_view key) const;
 
  private:
-  mutable absl::Mutex mu_;
-  uint64_t issued_ ABSL_GUARDED_BY(mu_) = 0;
-  std::optional<Time> issued_at_ ABSL_GUARDED_BY(mu_);
-  std::optional<KeyPlacement> placement_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<PartitionId, Index> known_ ABSL_GUARDED_BY(mu_);
+  uint64_t issued_ = 0;
+  std::optional<Instant> issued_at_;
+  std::optional<KeyPlacement> placement_;
+  absl::flat_hash_map<PartitionId, Index> known_;
 };
 
 }  // namespace kvd::client

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/engine/errors.h"
 #include "common/check.h"
 #include "config/units.h"
 
@@ -24,11 +25,6 @@ std::string NoAnswer(Duration timeout) {
 }
 
 }  // namespace
-
-bool IsOutOfService(const Error& error) {
-  return error.reason == Reason::kNoMajority || error.reason == Reason::kNodeDraining ||
-         error.reason == Reason::kNodeJoining || error.reason == Reason::kNotOwner;
-}
 
 Retry::Retry(const Options& options, uint64_t seed) : options_(options), random_(seed) {}
 

@@ -17,9 +17,6 @@
 
 namespace kvd::client {
 
-// Whether the node has refused because it cannot serve for the time being, though others may.
-[[nodiscard]] bool IsOutOfService(const Error& error);
-
 class Retry {
  public:
   static constexpr Duration kFirstPause = std::chrono::milliseconds(5);

@@ -4,35 +4,28 @@
 
 namespace kvd::client {
 
-void Routes::Learn(const Ring& ring) {
+void Routes::Learn(const Ring& ring, const std::vector<NodeIndex>& nodes) {
   placement_ = ring.key_placement();
-  nodes_ = ring.nodes;
+  members_.clear();
+  for (size_t i = 0; i < nodes.size(); ++i) members_.push_back({ring.nodes[i].name, nodes[i]});
   owners_.clear();
   for (const RingPartition& partition : ring.partitions) owners_.push_back(partition.owner);
 }
 
-const std::string* Routes::Learn(PartitionId partition, std::string_view owner) {
-  if (partition.value >= owners_.size()) return nullptr;
+std::optional<NodeIndex> Routes::Learn(PartitionId partition, std::string_view owner) {
+  if (partition.value >= owners_.size()) return std::nullopt;
   uint32_t& known = owners_[partition.value];
-  if (nodes_[known].name != owner) {
-    const auto node = std::ranges::find(nodes_, owner, &RingNode::name);
-    if (node == nodes_.end()) return nullptr;
-    known = static_cast<uint32_t>(node - nodes_.begin());
+  if (members_[known].name != owner) {
+    const auto member = std::ranges::find(members_, owner, &Member::name);
+    if (member == members_.end()) return std::nullopt;
+    known = static_cast<uint32_t>(member - members_.begin());
   }
-  return &nodes_[known].address;
+  return members_[known].index;
 }
 
-const std::string* Routes::AddressOf(std::string_view key) const {
-  if (owners_.empty()) return nullptr;
-  const PartitionId partition = placement_.PartitionOf(key);
-  return &nodes_[owners_[partition.value]].address;
-}
-
-std::vector<std::string> Routes::Addresses() const {
-  std::vector<std::string> addresses;
-  addresses.reserve(nodes_.size());
-  for (const RingNode& node : nodes_) addresses.push_back(node.address);
-  return addresses;
+NodeIndex Routes::OwnerOf(std::string_view key) const {
+  if (owners_.empty()) return kNoNode;
+  return members_[owners_[placement_.PartitionOf(key).value]].index;
 }
 
 }  // namespace kvd::client

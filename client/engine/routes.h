@@ -5,11 +5,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/answers.h"
+#include "client/engine/events.h"
 #include "common/key_placement.h"
 #include "common/types.h"
 
@@ -17,24 +19,25 @@ namespace kvd::client {
 
 class Routes {
  public:
-  void Learn(const Ring& ring);
+  // `nodes` has the index of each node of the ring, or kNoNode if the client may not dial it.
+  void Learn(const Ring& ring, const std::vector<NodeIndex>& nodes);
 
-  // Records that `owner` owns the partition. Returns its address, or nullptr if the last ring
-  // lists no such node.
-  const std::string* Learn(PartitionId partition, std::string_view owner);
+  // Records that `owner` owns the partition. Returns its index, or nullopt if the last ring lists
+  // no such node.
+  std::optional<NodeIndex> Learn(PartitionId partition, std::string_view owner);
 
-  // The address of the node that owns the key's partition, or nullptr if unknown. Valid until the
-  // next Learn().
-  [[nodiscard]] const std::string* AddressOf(std::string_view key) const;
-
-  [[nodiscard]] bool empty() const { return owners_.empty(); }
-
-  [[nodiscard]] std::vector<std::string> Addresses() const;
+  // The node that owns the key's partition, or kNoNode if it is unknown.
+  [[nodiscard]] NodeIndex OwnerOf(std::string_view key) const;
 
  private:
+  struct Member {
+    std::string name;
+    NodeIndex index = kNoNode;
+  };
+
   KeyPlacement placement_;
-  std::vector<RingNode> nodes_;
-  std::vector<uint32_t> owners_;  // For each partition, the index of its owner in `nodes_`.
+  std::vector<Member> members_;
+  std::vector<uint32_t> owners_;  // For each partition, the position of its owner in `members_`.
 };
 
 }  // namespace kvd::client

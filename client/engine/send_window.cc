@@ -21,7 +21,7 @@ SendWindow::Feedback SendWindow::FeedbackOf(const Error& error) {
              : Feedback::kNone;
 }
 
-bool SendWindow::Enter(const Write& write, Deadline now) {
+bool SendWindow::Enter(const Write& write, Instant now) {
   if (waiting_.empty() && Fits(write.bytes)) {
     Admit(write, now);
     return true;
@@ -30,7 +30,7 @@ bool SendWindow::Enter(const Write& write, Deadline now) {
   return false;
 }
 
-std::optional<uint64_t> SendWindow::AdmitNext(Deadline now) {
+std::optional<uint64_t> SendWindow::AdmitNext(Instant now) {
   if (waiting_.empty()) return std::nullopt;
   const auto is_late = [&](const Write& write) {
     return write.deadline < now + 2 * ExpectedTime(in_flight_ + write.bytes);
@@ -43,7 +43,7 @@ std::optional<uint64_t> SendWindow::AdmitNext(Deadline now) {
   return next.tag;
 }
 
-void SendWindow::Leave(uint64_t tag, Feedback feedback, Deadline now) {
+void SendWindow::Leave(uint64_t tag, Feedback feedback, Instant now) {
   if (const auto write = admitted_.extract(tag)) {
     in_flight_ -= write.mapped().bytes;
     if (feedback == Feedback::kAnswered) OnAnswered(write.mapped(), now);
@@ -65,12 +65,12 @@ Duration SendWindow::ExpectedTime(size_t load) const {
   return std::chrono::duration_cast<Duration>(write_time_ * std::max(1.0, factor));
 }
 
-void SendWindow::Admit(const Write& write, Deadline now) {
+void SendWindow::Admit(const Write& write, Instant now) {
   in_flight_ += write.bytes;
   admitted_[write.tag] = {.bytes = write.bytes, .load = in_flight_, .at = now};
 }
 
-void SendWindow::OnAnswered(const Admitted& write, Deadline now) {
+void SendWindow::OnAnswered(const Admitted& write, Instant now) {
   const Duration took = now - write.at;
   write_time_ = shortest_ ? (3 * write_time_ + took) / 4 : took;
   usual_load_ = shortest_ ? (3 * usual_load_ + write.load) / 4 : write.load;
@@ -80,7 +80,7 @@ void SendWindow::OnAnswered(const Admitted& write, Deadline now) {
   }
 }
 
-void SendWindow::OnCongested(const Admitted& write, Deadline now) {
+void SendWindow::OnCongested(const Admitted& write, Instant now) {
   if (write.at < halved_at_) return;
   size_ = std::max(size_ / 2, kSmallestWindow);
   write_time_ = std::max(write_time_, std::min<Duration>(now - write.at, kLongestLoss));

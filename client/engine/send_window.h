@@ -12,7 +12,6 @@
 #include <optional>
 
 #include "client/error.h"
-#include "client/net/resolve.h"
 #include "common/clock.h"
 
 namespace kvd::client {
@@ -22,7 +21,7 @@ class SendWindow {
   struct Write {
     uint64_t tag = 0;  // Unique among the writes that have not left.
     size_t bytes = 0;
-    Deadline deadline = Deadline::max();
+    Instant deadline = Instant::max();
     bool is_unanswered = false;  // An earlier attempt may have been applied.
   };
 
@@ -34,13 +33,13 @@ class SendWindow {
   [[nodiscard]] static bool IsLarge(size_t bytes) { return bytes > size_t{8} << 10U; }
 
   // Returns true if the write is admitted at once. Otherwise it waits for AdmitNext().
-  [[nodiscard]] bool Enter(const Write& write, Deadline now);
+  [[nodiscard]] bool Enter(const Write& write, Instant now);
 
   // Admits a waiting write, if one may be sent, and returns its tag. Call it after every change.
-  [[nodiscard]] std::optional<uint64_t> AdmitNext(Deadline now);
+  [[nodiscard]] std::optional<uint64_t> AdmitNext(Instant now);
 
   // Ends the wait or the attempt of a write. REQUIRES: it has entered.
-  void Leave(uint64_t tag, Feedback feedback, Deadline now);
+  void Leave(uint64_t tag, Feedback feedback, Instant now);
 
   // How long the admitted writes may delay an answer; zero if there are none.
   [[nodiscard]] Duration delay() const;
@@ -49,16 +48,16 @@ class SendWindow {
   struct Admitted {
     size_t bytes = 0;
     size_t load = 0;  // The bytes in flight, with this write.
-    Deadline at;
+    Instant at;
   };
 
   [[nodiscard]] bool Fits(size_t bytes) const {
     return in_flight_ == 0 || in_flight_ + bytes <= size_;
   }
   [[nodiscard]] Duration ExpectedTime(size_t load) const;
-  void Admit(const Write& write, Deadline now);
-  void OnAnswered(const Admitted& write, Deadline now);
-  void OnCongested(const Admitted& write, Deadline now);
+  void Admit(const Write& write, Instant now);
+  void OnAnswered(const Admitted& write, Instant now);
+  void OnCongested(const Admitted& write, Instant now);
 
   size_t size_ = size_t{4} << 20U;
   size_t in_flight_ = 0;
@@ -67,7 +66,7 @@ class SendWindow {
   size_t usual_load_ = size_;              // At which write_time_ was measured.
   Duration write_time_ = std::chrono::milliseconds(500);
   std::optional<Duration> shortest_;  // Of the answers since halved_at_.
-  Deadline halved_at_ = Deadline::min();
+  Instant halved_at_ = Instant::min();
 };
 
 }  // namespace kvd::client

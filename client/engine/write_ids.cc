@@ -1,19 +1,12 @@
 #include "client/engine/write_ids.h"
 
-#include <random>
 #include <utility>
 
 namespace kvd::client {
 
-uint64_t DrawClientNumber() {
-  std::random_device device;
-  return uint64_t{device()} << 32U | device();
-}
-
 WriteIds::WriteIds(std::function<uint64_t()> draw) : draw_(std::move(draw)) {}
 
 RequestId WriteIds::Begin() {
-  const absl::MutexLock lock(&mu_);
   if (!client_) client_ = draw_();
   const uint64_t sequence = first_ + is_finished_.size();
   is_finished_.push_back(false);
@@ -21,7 +14,6 @@ RequestId WriteIds::Begin() {
 }
 
 void WriteIds::Finish(const RequestId& id) {
-  const absl::MutexLock lock(&mu_);
   if (id.client != client_ || id.sequence < first_) return;
   is_finished_[id.sequence - first_] = true;
   while (!is_finished_.empty() && is_finished_.front()) {
@@ -31,7 +23,6 @@ void WriteIds::Finish(const RequestId& id) {
 }
 
 void WriteIds::Abandon(const RequestId& id) {
-  const absl::MutexLock lock(&mu_);
   if (id.client != client_) return;
   client_.reset();
   first_ = 1;

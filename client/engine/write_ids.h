@@ -1,7 +1,7 @@
 // Generates the request ids of one client: a random client number and a sequence number. It tracks
 // which writes are finished, so that nodes may forget them.
 //
-// Threading: thread-safe, by one lock held for a few instructions.
+// Pure. Threading: confined to its owner.
 #pragma once
 
 #include <cstdint>
@@ -9,14 +9,9 @@
 #include <functional>
 #include <optional>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "client/request_id.h"
 
 namespace kvd::client {
-
-// Returns a random number from the operating system.
-[[nodiscard]] uint64_t DrawClientNumber();
 
 class WriteIds {
  public:
@@ -24,26 +19,25 @@ class WriteIds {
   explicit WriteIds(std::function<uint64_t()> draw);
 
   // Returns a new id with RequestId::base unset. It is unfinished until Finish() or Abandon().
-  [[nodiscard]] RequestId Begin() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] RequestId Begin();
 
   // Marks a write whose outcome is known, and that will not be sent again.
-  void Finish(const RequestId& id) ABSL_LOCKS_EXCLUDED(mu_);
+  void Finish(const RequestId& id);
 
   // Marks a write whose outcome is unknown, and that the user may still retry. Each request id
   // tells the nodes which earlier writes of its client number they may forget. So later writes get
   // a new client number, and the nodes keep remembering this one.
-  void Abandon(const RequestId& id) ABSL_LOCKS_EXCLUDED(mu_);
+  void Abandon(const RequestId& id);
 
  private:
   const std::function<uint64_t()> draw_;
-  absl::Mutex mu_;
   // Drawn by the first write, so that the children of an earlier fork() get different numbers.
-  std::optional<uint64_t> client_ ABSL_GUARDED_BY(mu_);
+  std::optional<uint64_t> client_;
 
   // The lowest sequence number whose write is unfinished or not yet begun. is_finished_[i] tells
   // whether the write with the sequence number first_ + i is finished.
-  uint64_t first_ ABSL_GUARDED_BY(mu_) = 1;
-  std::deque<bool> is_finished_ ABSL_GUARDED_BY(mu_);
+  uint64_t first_ = 1;
+  std::deque<bool> is_finished_;
 };
 
 }  // namespace kvd::client

@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "client/engine/core.h"
-#include "client/engine/warning.h"
+#include "client/core/core.h"
+#include "client/transport/warning.h"
 
 namespace kvd::client {
 namespace {
@@ -28,7 +28,7 @@ EventFeed::EventFeed(const std::shared_ptr<Core>& core, const std::string& log,
       page_timeout_(TimeoutOfEventPage(timeout_)),
       pages_(core, log, {.after = options.after, .timeout = page_timeout_},
              EventPages::End::kOfLatestPage),
-      watch_(core->EndpointsForWatch(), core->guard(), {.key = log}, {.restarts = true}, timeout_,
+      watch_(core->PoolForWatch(), {.key = log}, {.restarts = true}, timeout_,
              /*accepts_parts=*/true),
       picker_(log) {
   watch_.IncludeEvents();

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "client/engine/watch_session.h"
 #include "client/event_log.h"
 #include "client/events/event_pages.h"
 #include "client/events/event_picker.h"
+#include "client/watch/watch_session.h"
 
 namespace kvd::client {
 

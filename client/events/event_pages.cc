@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/codec/translate.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/net/fork.h"
 
 namespace kvd::client {

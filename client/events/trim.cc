@@ -6,7 +6,7 @@
 
 #include "client/client.h"
 #include "client/codec/translate.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 namespace {

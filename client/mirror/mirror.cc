@@ -11,13 +11,13 @@
 #include "client/codec/decode.h"
 #include "client/codec/lock_value.h"
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
-#include "client/engine/warning.h"
-#include "client/engine/watch_session.h"
+#include "client/core/core.h"
 #include "client/mirror/mirror_syncs.h"
 #include "client/mirror/mirror_table.h"
 #include "client/mirror/outage_hold.h"
 #include "client/net/fork.h"
+#include "client/transport/warning.h"
+#include "client/watch/watch_session.h"
 
 namespace kvd::client {
 
@@ -26,7 +26,7 @@ class MirrorCore {
   MirrorCore(std::shared_ptr<Core> core, std::string prefix, MirrorOptions options)
       : core_(std::move(core)),
         options_(std::move(options)),
-        watch_(core_->EndpointsForWatch(), core_->guard(), {std::move(prefix)},
+        watch_(core_->PoolForWatch(), {std::move(prefix)},
                {.progress = kProgress, .atomic = options_.atomic, .restarts = true},
                core_->timeout(), core_->accepts_parts()),
         table_(options_.atomic) {}

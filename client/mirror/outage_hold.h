@@ -8,8 +8,8 @@
 #include <chrono>
 #include <optional>
 
-#include "client/engine/watch_gap.h"
 #include "client/watch.h"
+#include "client/watch/watch_gap.h"
 #include "common/clock.h"
 
 namespace kvd::client {

@@ -5,12 +5,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 #include <utility>
 
 #include "client/net/grpc_time.h"
-#include "client/net/handshake.h"
-#include "config/host_port.h"
 
 namespace kvd::client {
 namespace {
@@ -38,68 +35,6 @@ grpc::ChannelArguments Arguments(const ConnectionOptions& options, const Seal& s
   return arguments;
 }
 
-std::string HostOf(const std::string& authority) {
-  const auto at = config::HostPort::Parse(authority);
-  return at.ok() ? at->host : authority;
-}
-
-// Waits until the channel is ready or has failed; nullopt if it is still connecting at `until`.
-std::optional<OpenedChannel> AwaitHandshakes(const std::shared_ptr<grpc::Channel>& channel,
-                                             const ConnectionOptions& options, Deadline until,
-                                             Deadline deadline) {
-  while (true) {
-    const auto state = channel->GetState(/*try_to_connect=*/true);
-    if (state == GRPC_CHANNEL_READY) return OpenedChannel{.channel = channel};
-    if (state == GRPC_CHANNEL_SHUTDOWN)
-      return OpenedChannel{.why = "the TLS files were not accepted"};
-    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
-      const auto soon = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
-      Trouble trouble = WhyNoHandshake(options.target, HostOf(options.authority),
-                                       options.credentials->tls(), std::min(deadline, soon));
-      return OpenedChannel{.why = std::move(trouble.why),
-                           .not_authenticated = trouble.not_authenticated};
-    }
-    if (!channel->WaitForStateChange(state, ToGrpc(std::min(until, deadline)))) return std::nullopt;
-  }
-}
-
-Deadline FromNow(Duration time) {
-  return std::chrono::steady_clock::now() + time;
-}
-
-// Like AwaitHandshakes(), but races `first` against a new channel. A failure of the new channel is
-// ignored, because it may only have hit a node's limit of connections per address.
-std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
-                                               const ConnectionOptions& options, Deadline until,
-                                               Deadline deadline) {
-  // gRPC only works on a handshake while a thread waits for that channel, so wait for each in turn.
-  constexpr Duration kTurn = std::chrono::milliseconds(20);
-  const Seal seal;
-  const auto fresh = MakeChannel(options, seal);
-  while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
-    if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;
-    if (fresh->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) {
-      seal.Close();
-      return OpenedChannel{fresh};
-    }
-    fresh->WaitForStateChange(GRPC_CHANNEL_CONNECTING, ToGrpc(std::min(FromNow(kTurn), deadline)));
-  }
-  return std::nullopt;
-}
-
-OpenedChannel TryToOpen(const ConnectionOptions& options, Duration redial_after,
-                        Deadline deadline) {
-  const Seal seal;
-  const auto first = MakeChannel(options, seal);
-  auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
-  while (!opened && std::chrono::steady_clock::now() < deadline) {
-    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
-  }
-  if (opened && opened->channel == first) seal.Close();
-  if (opened) return *std::move(opened);
-  return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
-}
-
 }  // namespace
 
 bool Connection::IsReady() const {
@@ -111,14 +46,56 @@ std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options, con
                                    Arguments(options, seal));
 }
 
-// The endpoint may be a balancer with a lost target. gRPC before 1.61 may also take a good
-// connection for a failed one, because it reads errno too late (grpc/grpc#35064).
-OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
-                          Deadline deadline) {
-  OpenedChannel first = TryToOpen(options, redial_after, deadline);
-  if (!IsUnexplained(first.why)) return first;
-  OpenedChannel second = TryToOpen(options, redial_after, deadline);
-  return second.timed_out ? first : second;
+ChannelOpener::ChannelOpener(ConnectionOptions options, Duration redial_after)
+    : options_(std::move(options)),
+      redial_after_(redial_after),
+      first_(options_),
+      next_redial_(std::chrono::steady_clock::now() + redial_after) {}
+
+ChannelOpener::State ChannelOpener::Advance(Deadline until) {
+  // gRPC only works on a handshake while a thread waits for that channel. So this waits once even
+  // if `until` has passed.
+  for (bool has_waited = false;; has_waited = true) {
+    const auto state = first_.channel->GetState(/*try_to_connect=*/true);
+    if (state == GRPC_CHANNEL_READY) return Choose(first_);
+    // A failure of the fresh channel is ignored, because it may only have hit a node's limit of
+    // connections per address.
+    if (fresh_ && fresh_->channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) {
+      return Choose(*fresh_);
+    }
+    if (state == GRPC_CHANNEL_SHUTDOWN) return State::kBadCredentials;
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) return State::kFailed;
+    const Deadline now = std::chrono::steady_clock::now();
+    if (has_waited && now >= until) return State::kPending;
+    if (has_waited && now >= next_redial_) {
+      fresh_.emplace(options_);
+      next_redial_ = now + redial_after_;
+      continue;
+    }
+    Wait(state, until);
+  }
+}
+
+ChannelOpener::State ChannelOpener::Choose(const Contender& winner) {
+  winner.seal.Close();
+  opened_ = winner.channel;
+  return State::kOpen;
+}
+
+// The two channels take turns. Whose turn it is carries over to the next slice, or short slices
+// would all go to the same channel.
+void ChannelOpener::Wait(grpc_connectivity_state state_of_first, Deadline until) {
+  constexpr Duration kTurn = std::chrono::milliseconds(20);
+  until = std::min(until, next_redial_);
+  if (fresh_) {
+    until = std::min(until, std::chrono::steady_clock::now() + kTurn);
+    is_turn_of_fresh_ = !is_turn_of_fresh_;
+  }
+  if (is_turn_of_fresh_) {
+    fresh_->channel->WaitForStateChange(GRPC_CHANNEL_CONNECTING, ToGrpc(until));
+  } else {
+    first_.channel->WaitForStateChange(state_of_first, ToGrpc(until));
+  }
 }
 
 }  // namespace kvd::client

@@ -1,20 +1,21 @@
 // One HTTP/2 connection to one endpoint. It exists only after a successful handshake, so any call
 // made on it must be assumed to have reached the node. It is never re-established.
 //
-// Threading: thread-safe.
+// Threading: a Connection is thread-safe. A ChannelOpener is confined to one thread at a time.
 #pragma once
 
 #include <grpcpp/channel.h>
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 
 #include "client/net/credentials.h"
 #include "client/net/resolve.h"
 #include "client/net/seal.h"
+#include "common/clock.h"
 #include "kvd/v1/admin.grpc.pb.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
@@ -22,18 +23,11 @@
 namespace kvd::client {
 
 struct Connection {
-  size_t endpoint = 0;      // The index in the EndpointList.
-  std::string name;         // The endpoint as written in the options.
-  bool is_learned = false;  // As in Endpoint.
+  std::string name;  // The endpoint as written in the options.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<v1::KV::Stub> kv;
   std::unique_ptr<v1::Cluster::Stub> cluster;
   std::unique_ptr<v1::Admin::Stub> admin;
-  mutable std::atomic<uint64_t> checked_in = 0;  // See ClusterGuard::generation().
-
-  // When the first of the attempts began that have failed since the node last served one.
-  mutable std::atomic<Deadline> failing_since = Deadline::max();
-  mutable std::atomic<bool> is_avoided = false;  // See Failover::Avoid().
 
   template <typename Stub>
   [[nodiscard]] Stub& stub() const {
@@ -54,17 +48,38 @@ struct ConnectionOptions {
 [[nodiscard]] std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options,
                                                          const Seal& seal);
 
-struct OpenedChannel {
-  std::shared_ptr<grpc::Channel> channel{};  // nullptr if the handshakes failed.
-  std::string why{};                         // Why the handshakes failed.
-  bool timed_out = false;                    // The handshakes failed only by timing out.
-  bool not_authenticated = false;            // The node could not authenticate this client.
-};
+// Does the TLS and HTTP/2 handshakes in slices. After each `redial_after` without a response, it
+// tries a fresh connection in parallel to the first one. The destructor hangs up those that lost.
+class ChannelOpener {
+ public:
+  enum class State : uint8_t { kPending, kOpen, kFailed, kBadCredentials };
 
-// Does the TLS and HTTP/2 handshakes, blocking at most until the deadline. After each
-// `redial_after` without a response, it tries a fresh connection in parallel to the first one.
-// A connection that is closed for no known reason is tried once more. The channel is sealed.
-[[nodiscard]] OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
-                                        Deadline deadline);
+  ChannelOpener(ConnectionOptions options, Duration redial_after);
+
+  // Works until `until` at most. It may be called again as long as it returns kPending.
+  [[nodiscard]] State Advance(Deadline until);
+
+  // The sealed channel. It is null until Advance() has returned kOpen.
+  [[nodiscard]] const std::shared_ptr<grpc::Channel>& channel() const { return opened_; }
+
+ private:
+  struct Contender {
+    explicit Contender(const ConnectionOptions& options) : channel(MakeChannel(options, seal)) {}
+
+    const Seal seal;
+    const std::shared_ptr<grpc::Channel> channel;
+  };
+
+  State Choose(const Contender& winner);
+  void Wait(grpc_connectivity_state state_of_first, Deadline until);
+
+  const ConnectionOptions options_;
+  const Duration redial_after_;
+  const Contender first_;
+  std::optional<Contender> fresh_;
+  Deadline next_redial_;
+  bool is_turn_of_fresh_ = false;
+  std::shared_ptr<grpc::Channel> opened_;
+};
 
 }  // namespace kvd::client

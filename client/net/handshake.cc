@@ -12,7 +12,7 @@
 #include <chrono>
 #include <memory>
 
-#include "common/link_failure.h"
+#include "client/engine/nobody_answered.h"
 #include "config/host_port.h"
 
 namespace kvd::client {
@@ -24,8 +24,6 @@ struct Free {
 };
 
 constexpr char kClosed[] = "connected, but it closes the connection: not kvd, or just stopping";
-constexpr char kPlaintext[] = "does not speak TLS; leave out --cacert, --cert and --key";
-constexpr char kExpired[] = "has a certificate that has expired";
 constexpr char kHttp[] =
     "speaks HTTP, like http_listen; clients use the address of a node, by default port 7400";
 
@@ -210,19 +208,6 @@ Trouble WhyNoHandshake(const std::string& target, const std::string& host,
 
 bool IsUnexplained(const std::string& why) {
   return why == kClosed;
-}
-
-Error NobodyAnswered(std::string whys, bool not_authenticated) {
-  if (whys.empty()) whys = "out of time";
-  Error error{.kind = ErrorKind::kUnreachable, .message = "no endpoint answered: " + whys};
-  if (not_authenticated) {
-    error = {ErrorKind::kRefused, Reason::kUnauthenticated, "not authenticated: " + whys};
-  }
-  if (whys.find(link_failure::kRefused) != std::string::npos)
-    error.metadata[kConnectionRefused] = "true";
-  if (whys.find(kExpired) != std::string::npos) error.metadata[kCertificateExpired] = "true";
-  if (whys.find(kPlaintext) != std::string::npos) error.metadata[kNoTls] = "true";
-  return error;
 }
 
 }  // namespace kvd::client

@@ -8,7 +8,6 @@
 #include <string>
 
 #include "client/client.h"
-#include "client/error.h"
 #include "client/net/resolve.h"
 
 namespace kvd::client {
@@ -25,10 +24,5 @@ struct Trouble {
 
 // Whether `why` of a Trouble says only that the connection was closed.
 [[nodiscard]] bool IsUnexplained(const std::string& why);
-
-// Returns the error for a call that reached no endpoint. `whys` lists the failure of each endpoint
-// ("127.0.0.1:7400 connection refused, ..."), and is empty after a timeout. `not_authenticated`
-// says that some node could not authenticate this client.
-[[nodiscard]] Error NobodyAnswered(std::string whys, bool not_authenticated);
 
 }  // namespace kvd::client

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "client/engine/core.h"
+#include "client/core/core.h"
 
 namespace kvd::client {
 namespace {

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "client/codec/own_errors.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/transactions/transaction_run.h"
 #include "common/bytes.h"
 #include "common/random.h"

@@ -9,8 +9,8 @@
 
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
-#include "client/engine/catch.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
+#include "client/transport/catch.h"
 #include "common/bytes.h"
 
 namespace kvd::client {

@@ -22,7 +22,7 @@ CASES = (
     ("a clock", "auto t = std::chrono::steady_clock::now();", "server/raft/raft.cc",
      "server/runtime/clock.cc"),
     ("time()", "seed = time(nullptr);", "common/random.cc", "server/daemon/main.cc"),
-    ("sleep", "usleep(5);", "server/storage/log.cc", "client/engine/retry.cc"),
+    ("sleep", "usleep(5);", "server/storage/log.cc", "client/core/core.cc"),
     ("a thread", "std::jthread t(run);", "server/storage/log.cc", "server/runtime/shard.cc"),
     ("<thread>", "#include <thread>", "server/node/node.cc", "server/rpc/server.cc"),
     ("a mutex", "absl::Mutex mu_;", "server/ring/ring.h", "server/storage/write_back.h"),

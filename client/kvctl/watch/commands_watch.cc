@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/engine/restart.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/bulk/large_string.h"
 #include "client/kvctl/bulk/whole_key.h"
@@ -27,6 +26,7 @@
 #include "client/kvctl/watch/render_event.h"
 #include "client/kvctl/watch/resume_file.h"
 #include "client/kvctl/watch/told_keys.h"
+#include "client/watch/restart.h"
 #include "common/collection_format.h"
 #include "common/text.h"
 

@@ -1,7 +1,7 @@
 // What the reader of a watch has been told about keys: the command of --exec, or a pipe. It decides
 // which events are news to that reader:
 //
-// - A restart becomes deletions, as in the library (client/engine/restart.h), and a put that the
+// - A restart becomes deletions, as in the library (client/watch/restart.h), and a put that the
 //   reader knows is left out. Unlike the library's, these names are saved in the resume file. If
 //   the reader may have keys that are not known here, the watch must end; see
 //   may_have_missed_deletions().
@@ -31,8 +31,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/engine/restart.h"
 #include "client/watch.h"
+#include "client/watch/restart.h"
 #include "common/types.h"
 #include "common/uuid.h"
 

@@ -8,9 +8,9 @@ kvd_precompiled(kvd_fake_cluster OFF)
 
 kvd_test(client_test EXCEPTIONS
   SOURCES admin_test.cc answer_time_test.cc client_test.cc cluster_guard_test.cc dial_test.cc
-          attempt_test.cc coalescing_test.cc from_proto_test.cc hearing_test.cc hot_keys_test.cc
+          attempt_test.cc coalescing_test.cc from_proto_test.cc silence_detector_test.cc hot_keys_test.cc
           key_write_test.cc lock_test.cc mirror_table_test.cc pipeline_test.cc retry_test.cc
-          fork_test.cc late_write_test.cc lost_node_test.cc pipeline_streams_test.cc
+          fork_test.cc late_write_test.cc lost_node_test.cc engine_test.cc
           routes_test.cc scan_test.cc seal_test.cc send_window_test.cc translate_test.cc
           shared_call_test.cc transaction_test.cc wait_ready_test.cc write_ids_test.cc
           scanned_ranges_test.cc session_partition_test.cc one_state_test.cc event_merger_test.cc

@@ -1,6 +1,6 @@
 // How long a node may be silent, once it is known how long answers take.
 
-#include "client/net/answer_time.h"
+#include "client/engine/answer_time.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/engine/event_merger.h"
+#include "client/watch/event_merger.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "client/engine/hot_keys.h"
+#include "client/core/hot_keys.h"
 
 namespace kvd::client {
 namespace {

@@ -8,7 +8,7 @@
 #include <atomic>
 #include <future>
 
-#include "client/engine/lock_queues.h"
+#include "client/core/lock_queues.h"
 #include "client/watch.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/fake_kvd.h"

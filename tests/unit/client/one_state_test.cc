@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/api/owned_snapshot.h"
-#include "client/engine/core.h"
+#include "client/core/core.h"
 #include "client/pipeline.h"
 #include "client/scan.h"
 #include "client/snapshot.h"

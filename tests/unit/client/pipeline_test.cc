@@ -178,7 +178,7 @@ TEST(PipelineTest, WhoIsBeingConnectedToIsWaitedFor) {
   const auto put = pipeline.Put("k", "v").get();
   ASSERT_FALSE(put.ok());
   EXPECT_EQ(put.error().kind, ErrorKind::kUnreachable);
-  EXPECT_THAT(put.error().message, HasSubstr(silent.address() + " no answer"));
+  EXPECT_THAT(put.error().message, HasSubstr(silent.address() + " connected, but no answer"));
   EXPECT_GT(std::chrono::steady_clock::now() - before, 2 * Options().try_timeout);
 }
 

@@ -10,8 +10,6 @@
 namespace kvd::client {
 namespace {
 
-using ::testing::ElementsAre;
-
 constexpr uint32_t kPartitions = 4;
 
 // Two nodes, which own every other partition.
@@ -34,45 +32,42 @@ std::string KeyIn(uint32_t partition) {
 
 TEST(RoutesTest, NothingIsKnownAtFirst) {
   Routes routes;
-  EXPECT_TRUE(routes.empty());
-  EXPECT_EQ(routes.AddressOf("k"), nullptr);
+  EXPECT_EQ(routes.OwnerOf("k"), kNoNode);
   EXPECT_FALSE(routes.Learn(PartitionId{0}, "n1"));
 }
 
 TEST(RoutesTest, AKeyBelongsToTheOwnerOfItsPartition) {
   Routes routes;
-  routes.Learn(TwoNodes());
-  EXPECT_THAT(routes.Addresses(), ElementsAre("10.0.0.1:7400", "10.0.0.2:7400"));
+  routes.Learn(TwoNodes(), {7, 8});
   for (uint32_t p = 0; p < kPartitions; ++p) {
-    ASSERT_NE(routes.AddressOf(KeyIn(p)), nullptr);
-    EXPECT_EQ(*routes.AddressOf(KeyIn(p)), routes.Addresses()[p % 2]);
+    EXPECT_EQ(routes.OwnerOf(KeyIn(p)), 7 + p % 2);
   }
 }
 
 TEST(RoutesTest, AnAnswerMovesItsPartitionAlone) {
   Routes routes;
-  routes.Learn(TwoNodes());
+  routes.Learn(TwoNodes(), {7, 8});
   EXPECT_TRUE(routes.Learn(PartitionId{2}, "n2"));
-  EXPECT_EQ(*routes.AddressOf(KeyIn(2)), "10.0.0.2:7400");
-  EXPECT_EQ(*routes.AddressOf(KeyIn(0)), "10.0.0.1:7400");
+  EXPECT_EQ(routes.OwnerOf(KeyIn(2)), 8U);
+  EXPECT_EQ(routes.OwnerOf(KeyIn(0)), 7U);
 }
 
 TEST(RoutesTest, AnOwnerThatIsNotInTheRingIsNotBelieved) {
   Routes routes;
-  routes.Learn(TwoNodes());
+  routes.Learn(TwoNodes(), {7, 8});
   EXPECT_FALSE(routes.Learn(PartitionId{2}, "n3"));
   EXPECT_FALSE(routes.Learn(PartitionId{99}, "n1"));
-  EXPECT_EQ(*routes.AddressOf(KeyIn(2)), "10.0.0.1:7400");
+  EXPECT_EQ(routes.OwnerOf(KeyIn(2)), 7U);
 }
 
 TEST(RoutesTest, ATaggedKeyBelongsToTheOwnerOfItsTag) {
   Ring ring = TwoNodes();
   ring.key_tags = true;
   Routes routes;
-  routes.Learn(ring);
+  routes.Learn(ring, {7, 8});
   for (uint32_t i = 0; i < 20; ++i) {
     const std::string tag = KeyIn(i % kPartitions);
-    EXPECT_EQ(routes.AddressOf("{" + tag + "}" + std::to_string(i)), routes.AddressOf(tag));
+    EXPECT_EQ(routes.OwnerOf("{" + tag + "}" + std::to_string(i)), routes.OwnerOf(tag));
   }
 }
 

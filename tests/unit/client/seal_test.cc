@@ -19,6 +19,12 @@ class SealTest : public ::testing::Test {
  protected:
   static Deadline Soon() { return std::chrono::steady_clock::now() + kvd::testing::kTimeout; }
 
+  // Returns null if the handshakes have not succeeded by the deadline.
+  static std::shared_ptr<grpc::Channel> Open(const ConnectionOptions& options, Deadline deadline) {
+    ChannelOpener opener(options, kvd::testing::kTimeout);
+    return opener.Advance(deadline) == ChannelOpener::State::kOpen ? opener.channel() : nullptr;
+  }
+
   static bool Pings(const std::shared_ptr<grpc::Channel>& channel) {
     grpc::ClientContext context;
     context.set_deadline(ToGrpc(Soon()));
@@ -43,7 +49,7 @@ TEST_F(SealTest, AChannelReconnectsByItselfUntilItIsSealed) {
 }
 
 TEST_F(SealTest, AnOpenedChannelKeepsItsConnectionAndGetsNoOther) {
-  const auto channel = OpenChannel(options_, kvd::testing::kTimeout, Soon()).channel;
+  const auto channel = Open(options_, Soon());
   ASSERT_NE(channel, nullptr);
   ASSERT_TRUE(Pings(channel));
   tunnel_.Repoint(second_.address());
@@ -54,11 +60,12 @@ TEST_F(SealTest, AnOpenedChannelKeepsItsConnectionAndGetsNoOther) {
 
 TEST_F(SealTest, AHandshakeThatWasGivenUpLeavesNoConnectionWhenTheNodeAnswersLater) {
   RawServer frozen(RawServer::Behaviour::kAnswersLate);
-  const auto healthy = OpenChannel(options_, kvd::testing::kTimeout, Soon()).channel;
+  const auto healthy = Open(options_, Soon());
   ConnectionOptions options = options_;
   options.target = "ipv4:" + frozen.address();
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
-  ASSERT_TRUE(OpenChannel(options, kvd::testing::kTimeout, deadline).timed_out);
+  ASSERT_EQ(ChannelOpener(options, kvd::testing::kTimeout).Advance(deadline),
+            ChannelOpener::State::kPending);
   frozen.Wake();
   // gRPC works on its sockets only during calls.
   EXPECT_TRUE(

@@ -22,16 +22,16 @@ class SendWindowTest : public ::testing::Test {
   // Writes enter at time 0, and their tags count from 0.
   void Offer(int writes, Duration timeout = 1h) {
     for (int i = 0; i < writes; ++i, ++tag_) {
-      const SendWindow::Write write{.tag = tag_, .bytes = kBytes, .deadline = Deadline() + timeout};
-      if (window_.Enter(write, Deadline())) in_flight_.push_back(tag_);
+      const SendWindow::Write write{.tag = tag_, .bytes = kBytes, .deadline = Instant() + timeout};
+      if (window_.Enter(write, Instant())) in_flight_.push_back(tag_);
     }
   }
 
   // Ends the writes in flight, and returns those that follow them.
   std::vector<uint64_t> End(Feedback feedback, Duration at) {
-    for (const uint64_t tag : in_flight_) window_.Leave(tag, feedback, Deadline() + at);
+    for (const uint64_t tag : in_flight_) window_.Leave(tag, feedback, Instant() + at);
     in_flight_.clear();
-    while (const auto tag = window_.AdmitNext(Deadline() + at)) in_flight_.push_back(*tag);
+    while (const auto tag = window_.AdmitNext(Instant() + at)) in_flight_.push_back(*tag);
     return in_flight_;
   }
 
@@ -41,7 +41,7 @@ class SendWindowTest : public ::testing::Test {
 };
 
 TEST_F(SendWindowTest, OneWriteAlwaysPasses) {
-  EXPECT_TRUE(window_.Enter({.tag = 99, .bytes = 5 * kBytes, .deadline = Deadline()}, Deadline()));
+  EXPECT_TRUE(window_.Enter({.tag = 99, .bytes = 5 * kBytes, .deadline = Instant()}, Instant()));
   Offer(1);
   EXPECT_THAT(in_flight_, IsEmpty());
 }
@@ -67,14 +67,14 @@ TEST_F(SendWindowTest, WithoutTimeForTheOldestTheNewestIsSent) {
 
 TEST_F(SendWindowTest, MoreBytesInFlightAreExpectedToTakeLonger) {
   Offer(4);
-  window_.Leave(0, Feedback::kAnswered, Deadline() + 125ms);
+  window_.Leave(0, Feedback::kAnswered, Instant() + 125ms);
   EXPECT_EQ(window_.delay(), 375ms);
 }
 
 TEST_F(SendWindowTest, AnUnansweredWriteGoesFirstAndOneThatLeftNever) {
   Offer(6);
-  EXPECT_FALSE(window_.Enter({.tag = 99, .bytes = kBytes, .is_unanswered = true}, Deadline()));
-  window_.Leave(4, Feedback::kNone, Deadline());
+  EXPECT_FALSE(window_.Enter({.tag = 99, .bytes = kBytes, .is_unanswered = true}, Instant()));
+  window_.Leave(4, Feedback::kNone, Instant());
   EXPECT_THAT(End(Feedback::kNone, 1s), ElementsAre(99, 5));
   End(Feedback::kNone, 1s);
   EXPECT_EQ(window_.delay(), 0s);

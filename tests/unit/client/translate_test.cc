@@ -4,6 +4,8 @@
 #include <grpcpp/support/status.h>
 #include <gtest/gtest.h>
 
+#include "client/engine/errors.h"
+
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
 
