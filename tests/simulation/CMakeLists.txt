@@ -12,13 +12,23 @@ foreach(module raft topology)
   list(APPEND breakable $<TARGET_OBJECTS:kvd_simulation_${module}>)
 endforeach()
 
+# The engine of the C++ client, also breakable, and without the gRPC that kvd::client would bring.
+file(GLOB engine CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/engine/*.cc)
+add_library(kvd_simulation_engine STATIC EXCLUDE_FROM_ALL ${engine}
+  ${PROJECT_SOURCE_DIR}/client/api/request_id.cc)
+target_compile_definitions(kvd_simulation_engine PUBLIC KVD_ENGINE_BREAKABLE)
+target_compile_options(kvd_simulation_engine PRIVATE -fno-exceptions ${KVD_COOL})
+target_link_libraries(kvd_simulation_engine
+  PUBLIC kvd::common kvd::config absl::flat_hash_map
+  PRIVATE fmt::fmt kvd_options)
+
 add_library(kvd_simulation STATIC
   leftovers.cc oracle.cc simulation.cc sweep.cc wholeness.cc
   actors/clients.cc actors/editors.cc actors/expiring_keys.cc actors/named_read.cc actors/nemesis.cc actors/operator.cc actors/revoker.cc
   actors/overload.cc actors/promoter.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
   actors/silent_corruption.cc actors/fewer_replicas.cc actors/bankers.cc actors/snapshot_readers.cc
-  actors/atomic_page_readers.cc
+  actors/atomic_page_readers.cc actors/engine_clients.cc actors/engine_transport.cc
   event_logs/log_clients.cc event_logs/log_follower.cc event_logs/log_history.cc event_logs/log_readers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc machine/process_faults.cc
   redis/backend.cc redis/checker.cc redis/clients.cc redis/consumers.cc
@@ -34,7 +44,7 @@ target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COOL})
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::resp kvd::storage kvd::topology
          kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
-  PRIVATE kvd_options)
+  PRIVATE kvd_simulation_engine kvd_options)
 if(NOT KVD_SANITIZE)  # A run spends a fifth of its time in the C library's allocator.
   target_link_libraries(kvd_simulation PUBLIC ${KVD_TCMALLOC})
 endif()

@@ -39,18 +39,18 @@ int Report(const SweepReport& report, const SweepOptions& options) {
     std::printf("%s\n", Line(failure, options).c_str());
   }
   if (options.from != options.to) {
-    std::printf(
-        "%s\n",
-        fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
-                    "unknown outcome; {} transactions; {} reads of ranges; "
-                    "{} states of atomic watches; {} parts; {} events; "
-                    "{} events of logs; {} jobs; {} steps; {} changes of replication; "
-                    "{} processes; {} histories too hard to judge",
-                    report.runs, report.failures.size(), report.done, report.refused, report.open,
-                    report.transactions, report.ranges, report.states, report.parts, report.events,
-                    report.log_events, report.jobs, report.steps, report.replication_changes,
-                    report.processes, report.too_hard)
-            .c_str());
+    std::printf("%s\n", fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
+                                    "unknown outcome; {} transactions; {} reads of ranges; "
+                                    "{} states of atomic watches; {} parts; {} events; "
+                                    "{} events of logs; {} calls of engines; "
+                                    "{} jobs; {} steps; {} changes of replication; "
+                                    "{} processes; {} histories too hard to judge",
+                                    report.runs, report.failures.size(), report.done,
+                                    report.refused, report.open, report.transactions, report.ranges,
+                                    report.states, report.parts, report.events, report.log_events,
+                                    report.engine_calls, report.jobs, report.steps,
+                                    report.replication_changes, report.processes, report.too_hard)
+                            .c_str());
   }
   return report.failures.empty() ? 0 : static_cast<int>(report.failures.front().failure.kind);
 }
@@ -78,7 +78,7 @@ int main(int argc, char** argv) {
   app.add_flag("--long", options.is_long, "5 to 9 nodes, and ten times the life");
   app.add_flag("--redis", options.has_redis, "Run the Redis port and its clients");
   app.add_flag("!--no-bank", options.has_bank,
-               "No snapshots, range checks, atomic watches or event logs");
+               "No snapshots, range checks, atomic watches, event logs or client engines");
   app.add_option("--shards", options.max_shards, "Each start of a node draws up to so many shards")
       ->check(CLI::Range(1, 64));
   app.add_option("--sabotage", sabotage, "Break this rule, to see that it is noticed");

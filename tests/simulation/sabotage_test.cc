@@ -51,6 +51,8 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"deposed-owner-aborts", 73},
     {"difference-omits-removals", 12},
     {"edit-ignores-version", 1},
+    {"engine-ignores-late-refusals", 3},
+    {"engine-sends-ended-writes", 2},
     {"events-are-not-claimed", 2},
     {"expire-by-compaction", 138},
     {"expire-by-readers-clock", 27},

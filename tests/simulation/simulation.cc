@@ -15,6 +15,7 @@
 #include "tests/simulation/actors/bankers.h"
 #include "tests/simulation/actors/clients.h"
 #include "tests/simulation/actors/editors.h"
+#include "tests/simulation/actors/engine_clients.h"
 #include "tests/simulation/actors/fewer_replicas.h"
 #include "tests/simulation/actors/nemesis.h"
 #include "tests/simulation/actors/operator.h"
@@ -146,6 +147,8 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   const bool breaks_appends = BreaksAppends(options);
   if (draws_bank && options.seed % 7 < 5) swarm.log_operations = options.is_long ? 600 : 80;
   if (breaks_appends) swarm.log_operations = 400;
+  if (draws_bank && options.seed % 29 < 24) swarm.engine_operations = options.is_long ? 900 : 90;
+  if (SabotageName(options.sabotage).starts_with("engine-")) swarm.engine_operations = 600;
   if (breaks_ranges || breaks_appends) LetRequestsMeet(swarm);
   swarm.reads_atomic_pages = draws_all || (options.sabotage >= Sabotage::kBoundIgnoresVersions &&
                                            options.sabotage <= Sabotage::kReaderNotesBounds);
@@ -160,7 +163,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   if (HasRedis(options)) {
     // These actors expect only their own keys.
     swarm.watches = swarm.transacts = swarm.has_parts = false;
-    swarm.bank_operations = swarm.log_operations = 0;
+    swarm.bank_operations = swarm.log_operations = swarm.engine_operations = 0;
     // A put-back is tried until it succeeds, so its draft must outlast a slow write.
     if (swarm.stages_parts) swarm.draft_ms = std::max<uint64_t>(swarm.draft_ms, 1600);
     // Some outages have to last longer than a round waits for its commit.
@@ -197,6 +200,7 @@ class Simulation {
       return Judge();
     }
     ReadEverything();
+    engines_.Judge();
     if (transactors_.Finish()) Recover();
     if (bankers_.Finish()) Recover();
     if (logs_.Finish()) Recover();
@@ -289,6 +293,7 @@ class Simulation {
     bankers_.Start();
     logs_.Start();
     editors_.Start();
+    engines_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
     redis_.Stop();
@@ -297,6 +302,7 @@ class Simulation {
     bankers_.Stop();
     logs_.Stop();
     editors_.Stop();
+    engines_.Stop();
     oracle_.Stop();
     operator_.Stop();
     preferences_.Stop();
@@ -335,6 +341,7 @@ class Simulation {
       return "a transaction waits for an answer";
     if (logs_.is_waiting()) return "a client of an event log waits for an answer";
     if (editors_.is_waiting()) return "an editor of parts waits for an answer";
+    if (engines_.is_waiting()) return "a call of a client's engine has not ended";
     std::string missing = wholeness_.WhatIsMissing();
     for (const auto& machine : machines_) {
       if (missing.empty()) missing = FindLeftover(around_, *machine);
@@ -394,7 +401,7 @@ class Simulation {
     RunReport report;
     if (!world_.failure()) {
       const CheckResult result = CheckHistory(clients_.history());
-      report.too_hard = result.too_hard;
+      report.too_hard = result.too_hard + engines_.too_hard();
       if (result.wrong) world_.Fail(FailureKind::kWrong, *result.wrong);
       JudgeCounters();
     }
@@ -413,6 +420,7 @@ class Simulation {
     report.parts = editors_.parts_read();
     report.events = watchers_.events();
     report.log_events = logs_.events();
+    report.engine_calls = engines_.answered();
     report.jobs = redis_.popped();
     report.steps = oracle_.steps();
     report.replication_changes = ledger_.replication_changes();
@@ -471,6 +479,7 @@ class Simulation {
   LogClients logs_{around_, machines_, options_.seed};
   Preferences preferences_{around_, machines_, options_.seed};
   Editors editors_{around_, machines_, options_.seed};
+  EngineClients engines_{around_, machines_, options_.seed};
   RedisClients redis_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
   BitRot rot_{around_, machines_};

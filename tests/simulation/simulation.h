@@ -19,7 +19,7 @@ struct RunOptions {
   std::string_view fault = {};  // See SwarmOptions,
   bool is_long = false;         // for both.
   bool has_redis = false;       // Clients of the Redis port. Its sabotages imply them.
-  bool has_bank = true;         // False also leaves out event logs, to replay older seeds.
+  bool has_bank = true;         // False also leaves out event logs and engines, for older seeds.
   uint32_t max_shards = 0;      // 0: the seed decides.
   Sabotage sabotage = Sabotage::kNone;
   bool prints_trace = false;
@@ -43,6 +43,7 @@ struct RunReport {
   uint32_t parts = 0;         // That were read and judged.
   uint32_t events = 0;        // That watchers have received.
   uint32_t log_events = 0;    // That readers and followers of event logs have received.
+  uint32_t engine_calls = 0;  // Calls of EngineClients that were answered.
   uint32_t jobs = 0;          // That Redis clients have popped.
   uint32_t steps = 0;         // Changes of a group's members.
   uint32_t replication_changes = 0;

@@ -40,6 +40,7 @@ TEST_P(SeedsTest, AreClean) {
   EXPECT_EQ(report.too_hard, 0U);
   EXPECT_GT(report.states, report.runs * 2);
   EXPECT_GT(report.log_events, report.runs * 10);
+  EXPECT_GT(report.engine_calls, report.runs * 10);
   EXPECT_GT(report.parts, report.runs * 3);
 }
 

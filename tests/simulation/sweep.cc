@@ -31,6 +31,7 @@ struct SeedMessage {
   uint32_t parts = 0;
   uint32_t events = 0;
   uint32_t log_events = 0;
+  uint32_t engine_calls = 0;
   uint32_t jobs = 0;
   uint32_t processes = 0;
   uint32_t too_hard = 0;
@@ -85,6 +86,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .parts = report.parts,
                       .events = report.events,
                       .log_events = report.log_events,
+                      .engine_calls = report.engine_calls,
                       .jobs = report.jobs,
                       .processes = report.processes,
                       .too_hard = report.too_hard};
@@ -120,6 +122,7 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.parts += message.parts;
   report.events += message.events;
   report.log_events += message.log_events;
+  report.engine_calls += message.engine_calls;
   report.jobs += message.jobs;
   report.processes += message.processes;
   report.too_hard += message.too_hard;

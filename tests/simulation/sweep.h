@@ -44,6 +44,7 @@ struct SweepReport {
   uint64_t parts = 0;
   uint64_t events = 0;
   uint64_t log_events = 0;
+  uint64_t engine_calls = 0;
   uint64_t jobs = 0;
   uint64_t processes = 0;
   uint64_t too_hard = 0;

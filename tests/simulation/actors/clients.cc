@@ -28,7 +28,26 @@ OpEnd EndOf(partition::Lifetime::Kind kind) {
   return kEnds.at(static_cast<size_t>(kind));
 }
 
-// What is done to each key, as the history has it.
+std::string KeyName(const Swarm& swarm, char kind, uint32_t number) {
+  if (swarm.tagged_keys) return fmt::format("{}{{{}}}", kind, number);
+  return fmt::format("{}{}", kind, number);
+}
+
+// Another key of the same partition.
+std::string SiblingOf(const Swarm& swarm, const std::string& key) {
+  const KeyPlacement placement{.partitions = swarm.partitions, .tags = true};
+  for (uint32_t i = 0;; ++i) {
+    std::string candidate = fmt::format("{}.{}", key, i);
+    if (placement.PartitionOf(candidate) == placement.PartitionOf(key)) return candidate;
+  }
+}
+
+node::Command Writing(partition::Mutation mutation) {
+  return {.mutation = std::move(mutation)};
+}
+
+}  // namespace
+
 std::vector<Op> OpsOf(const node::Operation& operation) {
   if (const auto* get = std::get_if<node::Get>(&operation)) {
     return {Op{.key = get->key, .kind = OpKind::kGet, .stale = get->stale}};
@@ -49,25 +68,26 @@ std::vector<Op> OpsOf(const node::Operation& operation) {
   return ops;
 }
 
-std::string KeyName(const Swarm& swarm, char kind, uint32_t number) {
-  if (swarm.tagged_keys) return fmt::format("{}{{{}}}", kind, number);
-  return fmt::format("{}{}", kind, number);
-}
-
-// Another key of the same partition.
-std::string SiblingOf(const Swarm& swarm, const std::string& key) {
-  const KeyPlacement placement{.partitions = swarm.partitions, .tags = true};
-  for (uint32_t i = 0;; ++i) {
-    std::string candidate = fmt::format("{}.{}", key, i);
-    if (placement.PartitionOf(candidate) == placement.PartitionOf(key)) return candidate;
+void NoteAnswer(Op& op, const node::Answer& answer, Duration now) {
+  op.partition = answer.partition;
+  op.state = OpState::kDone;
+  op.ended = now;
+  if (const auto* found = std::get_if<node::Found>(&answer.result)) {
+    op.found = true;
+    op.value = found->value;
+    op.version = found->version;
+    op.number = std::strtoll(found->value.c_str(), nullptr, 10);
+  } else if (const auto* written = std::get_if<node::Written>(&answer.result)) {
+    op.found = !written->number;
+    op.number = written->number.value_or(op.number);
+    op.version = written->version;
+  } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
+    op.mismatch = true;
+    op.version = mismatch->actual;
+    // Of the other keys of its batch nothing is told, and nothing is written.
+    if (op.in_batch && op.key != mismatch->key) op.state = OpState::kRefused;
   }
 }
-
-node::Command Writing(partition::Mutation mutation) {
-  return {.mutation = std::move(mutation)};
-}
-
-}  // namespace
 
 struct Clients::Client {
   uint64_t id = 0;
@@ -335,26 +355,9 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
 void Clients::NoteResult(Asked& asked, const node::Answer& answer) {
   for (size_t i = asked.first; i < asked.first + asked.count; ++i) {
     Op& op = history_[i];
-    op.partition = answer.partition;
+    NoteAnswer(op, answer, around_.world.now());
     if (op.partition != around_.ledger.key_placement().PartitionOf(op.key)) {
       around_.world.Fail(FailureKind::kWrong, Describe(op) + ": served by the wrong partition");
-    }
-    op.state = OpState::kDone;
-    op.ended = around_.world.now();
-    if (const auto* found = std::get_if<node::Found>(&answer.result)) {
-      op.found = true;
-      op.value = found->value;
-      op.version = found->version;
-      op.number = std::strtoll(found->value.c_str(), nullptr, 10);
-    } else if (const auto* written = std::get_if<node::Written>(&answer.result)) {
-      op.found = !written->number;
-      op.number = written->number.value_or(op.number);
-      op.version = written->version;
-    } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
-      op.mismatch = true;
-      op.version = mismatch->actual;
-      // Of the other keys of its batch nothing is told, and nothing is written.
-      if (op.in_batch && op.key != mismatch->key) op.state = OpState::kRefused;
     }
     if (asked.client == nullptr) continue;
     asked.client->versions[op.key] =

@@ -18,6 +18,12 @@
 
 namespace kvd::simulation {
 
+// Returns what a get or a write does to each of its keys, as the history has it.
+[[nodiscard]] std::vector<Op> OpsOf(const node::Operation& operation);
+
+// Ends `op` with an answer that is no refusal.
+void NoteAnswer(Op& op, const node::Answer& answer, Duration now);
+
 class Clients {
  public:
   using Machines = std::vector<std::unique_ptr<Machine>>;

@@ -358,6 +358,15 @@ node::ClusterView Process::View() const {
   return view;
 }
 
+std::optional<node::RingView> Process::ViewRing() const {
+  std::optional<node::RingView> view = node().ViewRing(Now());
+  for (uint32_t i = 1; view && i < shards(); ++i) {
+    const auto other = shards_[i].node->ViewRing(Now());
+    if (other) node::Merge(*view, *other, {.index = i, .count = shards()});
+  }
+  return view;
+}
+
 void Process::PostToAll(const Event& event) {
   for (uint32_t shard = 0; shard < shards(); ++shard) Post(shard, event);
 }

@@ -120,6 +120,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
 
   // What the node shows: of all its shards together.
   [[nodiscard]] node::ClusterView View() const;
+  [[nodiscard]] std::optional<node::RingView> ViewRing() const;  // nullopt before the founding.
   [[nodiscard]] uint32_t shards() const { return static_cast<uint32_t>(machines_.size()); }
   [[nodiscard]] const partition::StateMachines& MachinesOf(PartitionId partition) const {
     return machines_[node::ShardOf(partition, shards())];

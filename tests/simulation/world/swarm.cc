@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "absl/strings/str_split.h"
+#include "client/engine/rules.h"
 #include "common/check.h"
 #include "common/hash.h"
 #include "server/partition/rules.h"
@@ -301,7 +302,8 @@ struct Named {
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
   std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
                partition::ReadRule, partition::DamageRule, partition::PartsRule,
-               partition::LookupRule, partition::RangeRule, partition::AppendRule, resp::PortRule>
+               partition::LookupRule, partition::RangeRule, partition::AppendRule, resp::PortRule,
+               client::EngineRule>
       rule = {};
 };
 
@@ -520,6 +522,10 @@ constexpr std::array kNames = {
           resp::PortRule::kForgetCommit},
     Named{Sabotage::kRedisRepeatUnderNewId, "redis-repeat-under-new-id", kFaultsAlone,
           resp::PortRule::kRepeatUnderNewId},
+    Named{Sabotage::kEngineSendsEndedWrites, "engine-sends-ended-writes", kFaultsAlone,
+          client::EngineRule::kEndedWritesAreNotSent},
+    Named{Sabotage::kEngineIgnoresLateRefusals, "engine-ignores-late-refusals", kFaultsAlone,
+          client::EngineRule::kLateRefusalsCount},
 };
 
 using Rule = decltype(Named::rule);
@@ -548,12 +554,14 @@ std::string_view NemesisName(NemesisKind nemesis) {
 void Break(Sabotage sabotage) {
   raft::broken.clear();
   topology::broken.clear();
+  client::broken.clear();
   const auto& rule = Find(sabotage).rule;
   broken_rule = rule;
   if (const auto* of_raft = std::get_if<raft::RaftRule>(&rule)) raft::broken = {*of_raft};
   if (const auto* of_topology = std::get_if<topology::TopologyRule>(&rule)) {
     topology::broken = {*of_topology};
   }
+  if (const auto* of_engine = std::get_if<client::EngineRule>(&rule)) client::broken = {*of_engine};
 }
 
 std::vector<Sabotage> Sabotages() {

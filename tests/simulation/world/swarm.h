@@ -87,6 +87,7 @@ struct Swarm {
   bool renews_leases = false;       // The Bankers have keys whose renewal fails no range check.
   bool reserves_ranges = false;     // Some of them take turns at their ranges.
   uint32_t log_operations = 0;      // See LogClients. With any, some watches are of event logs.
+  uint32_t engine_operations = 0;   // See EngineClients.
   bool has_parts = false;
   bool stages_parts = false;     // Editors stage changes, and the Redis port also small commits.
   uint64_t draft_ms = 0;         // How long a draft lasts.
@@ -317,6 +318,10 @@ enum class Sabotage : uint8_t {
   kRedisSkipPutBack,
   kRedisForgetCommit,
   kRedisRepeatUnderNewId,
+
+  // Rules of client/engine/rules.h.
+  kEngineSendsEndedWrites,
+  kEngineIgnoresLateRefusals,
 };
 
 // All but kNone.
