@@ -86,6 +86,8 @@ def test_a_restart_drops_the_keys_of_its_range_that_do_not_come_again() -> None:
     apply(table, *(event("put", key) for key in (b"a", b"b", b"c", b"d")), event("put", b"bb", 1))
     assert apply(table, event("restart", b"b", end=b"d"), event("put", b"c")) == [(b"b", None)]
     assert [entry.key for entry in table.entries()] == [b"a", b"bb", b"c", b"d"]
+    apply(table, event("put", b"e"), event("deleted", b"d"), event("put", b"d", 1))
+    assert apply(table, event("restart", b"d")) == [(b"e", None)]
 
 
 def test_a_map_that_begins_anew_keeps_its_keys_until_it_has_caught_up() -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import math
 from collections.abc import Iterator
 from typing import Any
 
@@ -11,7 +12,7 @@ from test_blocking import threads_of_the_client
 from test_fork import in_child
 
 import kvd
-from kvd._core import owned_snapshot, snapshot_keeper
+from kvd._core import atomic_scan, owned_snapshot, snapshot_keeper
 from kvd._core.caller import Caller
 from kvd.v1 import kv_pb2 as pb
 
@@ -34,6 +35,7 @@ class Snapshots:
     def __init__(self) -> None:
         self.open: set[bytes] = set()
         self.renewals: list[bytes] = []
+        self.taken = 0
 
     def await_renewals(self, token: bytes) -> None:
         before = self.renewals.count(token)
@@ -47,6 +49,7 @@ def snapshots(monkeypatch: pytest.MonkeyPatch) -> Snapshots:
     async def spy(caller: Caller, kind: str, request: Any, *rest: Any, **options: Any) -> Any:
         response = await read(caller, kind, request, *rest, **options)
         if kind == "snapshot":
+            seen.taken += bool(request.ranges)
             seen.open |= {response.token} - {b""}
             seen.open.discard(request.release)
             seen.renewals += [request.renew] if request.renew else []
@@ -68,6 +71,23 @@ def test_a_scan_of_all_keys_shows_the_state_of_its_start(
     assert b"\xff after the start" not in [entry.key for entry in scan]
     assert not snapshots.open
     eventually(lambda: threads_of_the_client() == 0)
+
+
+def test_a_repeated_scan_that_fits_into_the_longest_page_needs_no_snapshot(
+    client: kvd.Client, snapshots: Snapshots, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(atomic_scan, "SLOW_PAGE", math.inf)
+    monkeypatch.setattr(atomic_scan, "_LONG_FIRST_PAGES_FOR", math.inf)
+
+    def takes_snapshot(keys: int) -> bool:
+        before = snapshots.taken
+        assert len(list(client.scan(PREFIX, limit=keys))) == keys
+        return snapshots.taken > before
+
+    assert takes_snapshot(2)
+    eventually(lambda: not takes_snapshot(2))  # A busy node may end a page early.
+    assert takes_snapshot(4)
+    assert takes_snapshot(2)
 
 
 def test_a_scan_is_renewed_until_its_iterator_is_dropped(

@@ -16,6 +16,9 @@ from .scan import MAX_PAGE_BYTES, MAX_PAGE_KEYS, SLOW_PAGE, Scan
 _READ_AHEAD_BYTES = 4 << 20
 # After a first page with more keys, reading ahead twice would cost more than a replicated snapshot.
 _MANY_KEYS = 1000
+# After a scan that one longest page has completed quickly, the first pages of the client's scans
+# are that long for so many seconds. A repeated scan of such a range then needs no snapshot.
+_LONG_FIRST_PAGES_FOR = 60.0
 
 
 def open_scan(
@@ -62,7 +65,7 @@ class AtomicScan(Scan):
         return await super()._read_page()
 
     async def _begin(self) -> None:
-        page = await self._request_page(self._request.after, self._left)
+        page = await self._request_first_page()
         if _is_last(page, self._left) if page.atomic else self._may_be_plain:
             self._undelivered.append(page)
             return
@@ -80,6 +83,16 @@ class AtomicScan(Scan):
                     raise _lost(error) from None
             replicated = True
 
+    async def _request_first_page(self) -> pb.ScanResponse:
+        is_quickly_done = False
+        try:
+            page = await self._request_page(self._request.after, self._left)
+            is_quickly_done = _is_last(page, self._left) and not self._was_page_slow
+            return page
+        finally:
+            if not is_quickly_done:
+                self._caller.long_first_pages_until = -math.inf
+
     async def _begin_in_snapshot(self, replicated: bool) -> bool:
         """Returns False if the scan is too long to rest on a snapshot that is not replicated."""
         request = self._request
@@ -89,6 +102,8 @@ class AtomicScan(Scan):
         )
         try:
             pages, is_complete = await self._read_ahead(snapshot.token)
+            if is_complete and len(pages) == 1 and not self._was_page_slow:
+                self._caller.long_first_pages_until = now() + _LONG_FIRST_PAGES_FOR
             if not (is_complete or replicated):
                 return False
             self._undelivered.extend(pages)
@@ -132,9 +147,9 @@ class AtomicScan(Scan):
         request.CopyFrom(self._request)
         request.after, request.limit = after, min(left, MAX_PAGE_KEYS)
         request.snapshot, request.atomic = token, not token
-        if token and not self._was_page_slow:
-            request.max_bytes = MAX_PAGE_BYTES
         began = now()
+        if (token or began < self._caller.long_first_pages_until) and not self._was_page_slow:
+            request.max_bytes = MAX_PAGE_BYTES
         page: pb.ScanResponse = await self._caller.read("scan", request, self._timeout)
         self._was_page_slow = now() - began > SLOW_PAGE
         return page

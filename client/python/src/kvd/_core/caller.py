@@ -1,5 +1,6 @@
 """Runs an operation to its end: attempts at one node after another, under one deadline."""
 
+import math
 from collections.abc import Callable
 from functools import partial
 from typing import Any, NamedTuple
@@ -71,6 +72,7 @@ class Caller:
         self.guard = ClusterGuard(settings, runtime)
         self.hot_keys = HotKeys()
         self.hot_ranges = HotKeys()
+        self.long_first_pages_until = -math.inf
         self._members = Members(settings)
         self.on_attempt = on_attempt
         self._has_warned = False

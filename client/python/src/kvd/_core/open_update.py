@@ -11,12 +11,16 @@ _LEAST_MERGED_BYTES = 4 << 20
 class OpenUpdate:
     def __init__(self) -> None:
         self.events: list[Event] = []
+        self._received_bytes = 0
         self._bytes = 0
         self._measured = 0  # How many of the events `_bytes` covers. Most updates need no size.
         self._merge_above = _LEAST_MERGED_BYTES
 
-    def merge_if_large(self) -> None:
+    def merge_if_large(self, response_bytes: int) -> None:
         """Keeps only each key's last event, if the update has doubled since the last merge."""
+        self._received_bytes += response_bytes
+        if self._received_bytes <= _LEAST_MERGED_BYTES:
+            return
         self._bytes += sum(map(_size_of, self.events[self._measured :]))
         self._measured = len(self.events)
         if self._bytes <= self._merge_above:

@@ -17,7 +17,7 @@ _PAGE_FACTOR = 5
 _PAGE_KEYS = 1000  # A read of more keys takes as long as a page.
 _RESERVATION_FACTOR = 10
 _AS_SLOW_AS_A_PAGE = OF_ONE_LOG | {"scan", "snapshot"}
-_NEVER_SHARED = _AS_SLOW_AS_A_PAGE | {"get_ring"}  # A page would hold up others.
+_NEVER_SHARED = OF_ONE_LOG | {"snapshot", "get_ring"}
 
 
 class Operation:
@@ -42,8 +42,8 @@ class Operation:
         self.request = request
         self.timeout = timeout
         self.deadline = now() + timeout
-        self.alone = alone or kind in _NEVER_SHARED
-        """It never takes the shared pipeline."""
+        self.alone = alone or kind in _NEVER_SHARED or (kind == "scan" and request.max_bytes > 0)
+        """It never takes the shared pipeline, where a page above 1 MiB would hold up others."""
         self.shared = False
         """It always takes the shared pipeline, because further operations follow it."""
         self.attempts = 0

@@ -25,7 +25,7 @@ class Table:
         self._reported: dict[bytes, bytes] = {}
         self._puts: dict[bytes, Event] = {}
         self._expiring: dict[bytes, Event] = {}
-        self._keys_of: defaultdict[int, set[bytes]] = defaultdict(set)
+        self._keys_of: defaultdict[int, set[bytes]] | None = None  # From the first restart on.
         self._unconfirmed: set[bytes] = set()
         self._frozen_as_of: float | None = None
         self._frozen: dict[bytes, Event | None] = {}  # What is shown of keys that changed since.
@@ -44,12 +44,13 @@ class Table:
         changes: Changes = []
         gone: set[bytes] = set()  # Unless a put follows.
         for event in update.events:
-            if event.kind == "restart":
-                keys = self._keys_of[event.partition]
-                gone |= {k for k in keys if event.key <= k and (not event.end or k < event.end)}
-            elif event.kind == "put":
-                gone.discard(event.key)
+            if event.kind == "put":
+                if gone:
+                    gone.discard(event.key)
                 self._put(event, changes)
+            elif event.kind == "restart":
+                keys = self._keys_in(event.partition)
+                gone |= {k for k in keys if event.key <= k and (not event.end or k < event.end)}
             elif self._remove(event.key):
                 changes.append((event.key, None))
         if update.caught_up:
@@ -108,6 +109,13 @@ class Table:
         removed = (key for key in self._frozen if key not in self._puts)
         return [entry for key in sorted([*self._puts, *removed]) if (entry := self.get(key))]
 
+    def _keys_in(self, partition: int) -> set[bytes]:
+        if self._keys_of is None:
+            self._keys_of = defaultdict(set)
+            for key, put in self._puts.items():
+                self._keys_of[put.partition].add(key)
+        return self._keys_of[partition]
+
     def _find_expired(self) -> set[bytes]:
         """The keys whose time is up in their partition."""
         ends = {key: put.expires_at or math.inf for key, put in self._expiring.items()}
@@ -134,7 +142,8 @@ class Table:
         if event.expires_at:
             self._expiring[key] = event
             self._soonest = min(self._soonest, event.expires_at)
-        self._keys_of[event.partition].add(key)
+        if self._keys_of is not None:
+            self._keys_of[event.partition].add(key)
         if not old or _content_of(old) != _content_of(event):
             changes.append((key, held_value(event) if event.has_parts else event.value))
 
@@ -143,7 +152,7 @@ class Table:
             self._frozen.setdefault(key, self._puts.get(key))
         self._unconfirmed.discard(key)
         self._expiring.pop(key, None)
-        if old := self._puts.pop(key, None):
+        if (old := self._puts.pop(key, None)) and self._keys_of is not None:
             self._keys_of[old.partition].discard(key)
         return old
 

@@ -106,12 +106,12 @@ class _Call:
         self.silence = 0
         try:
             response = pb.WatchResponse.FromString(message)
-            self._update.events += [_event_of(each, self._has_values) for each in response.events]
+            self._update.events += _events_of(response, self._has_values)
         except DecodeError, KeyError:
             raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
         if response.more:
             if self._merges:
-                self._update.merge_if_large()
+                self._update.merge_if_large(len(message))
             return None
         events, self._update = self._update.events, OpenUpdate()
         times_ms = response.times_ms  # Its `items` is written in Python, and is slower.
@@ -355,18 +355,23 @@ class BaseWatch:
                 await callbacks.call(self._on_outage, error)
 
 
-def _event_of(event: Any, has_values: bool) -> Event:
-    has_parts = event.has_parts
-    is_large = has_parts and has_values
-    return (LargeEvent if is_large else Event)(
-        _KINDS[event.kind],
-        event.key,
-        large_value(event.key, event.version) if is_large else event.value,
-        event.version,
-        event.expires_at_ms / 1000 or None,
-        event.partition,
-        event.catching_up,
-        event.end,
-        has_parts,
-        event.renewal,
-    )
+def _events_of(response: pb.WatchResponse, has_values: bool) -> list[Event]:
+    events = []
+    for event in response.events:
+        kind, has_parts = _KINDS[event.kind], event.has_parts
+        is_large = has_parts and has_values
+        events.append(
+            (LargeEvent if is_large else Event)(
+                kind,
+                event.key,
+                large_value(event.key, event.version) if is_large else event.value,
+                event.version,
+                event.expires_at_ms / 1000 or None,
+                event.partition,
+                event.catching_up,
+                event.end if kind == "restart" else b"",
+                has_parts,
+                event.renewal,
+            )
+        )
+    return events
