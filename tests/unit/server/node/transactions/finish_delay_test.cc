@@ -135,5 +135,26 @@ TEST_F(FinishDelayTest, APrepareThatPassesAnIntentTestsItsConditionsAfterTheFini
   ExpectValue(wide_[0], "second");
 }
 
+TEST_F(FinishDelayTest, APrepareKeepsItsPlaceUntilTheIntentThatHasYieldedIsGone) {
+  world_.HoldApplier(kN1);  // The older transaction prepares b only after the vote for a.
+  world_.HoldApplier(kN3);  // The younger one locks b, and then lacks a vote.
+  const CallId older = Transact({Set(b_, "older"), Set(a_, "older")}, std::nullopt, kN2);
+  world_.Pass(10ms);
+  const CallId younger = Transact(
+      {Set(world_.KeyOf(kN1, 1), "younger"), Set(b_, "younger"), Set(world_.KeyOf(kN3), "younger")},
+      std::nullopt, kN1);
+  world_.Pass(10ms);
+  world_.HoldApplier(kN2);  // The Finish that frees b is proposed, but not applied.
+  world_.ReleaseApplier(kN1);
+  world_.Pass(10ms);
+  ASSERT_EQ(world_.at(kN1).CountsAt(world_.now()).transaction_yields, 1U);
+  EXPECT_EQ(world_.at(kN2).CountsAt(world_.now()).locks.waiters, 1U);
+  world_.ReleaseApplier(kN2);
+  world_.ReleaseApplier(kN3);
+  ExpectWritten(older);
+  ExpectWritten(younger);
+  ExpectValue(b_, "younger");
+}
+
 }  // namespace
 }  // namespace kvd::node
