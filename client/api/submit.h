@@ -28,14 +28,14 @@ std::future<Result<Answer>> SubmitForFuture(Core& core, Result<Op> op) {
 template <typename Answer, typename Item, typename MakeOp>
 std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<Item>& items,
                                           MakeOp make_op) {
-  struct Call {
-    explicit Call(size_t count) : results(count, Error{}), unfinished(static_cast<int>(count)) {}
+  struct Waiting {
+    explicit Waiting(size_t count) : results(count, Error{}), unfinished(static_cast<int>(count)) {}
 
     std::vector<Result<Answer>> results;  // Each callback writes only its own element.
     absl::BlockingCounter unfinished;
   };
   // The callbacks share the ownership, because an exception may end this function before them.
-  const auto call = std::make_shared<Call>(items.size());
+  const auto call = std::make_shared<Waiting>(items.size());
   for (size_t i = 0; i < items.size(); ++i) {
     core.Submit<Answer>(make_op(items[i]), [call, i](Result<Answer> result) {
       call->results[i] = std::move(result);
