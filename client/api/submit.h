@@ -36,11 +36,22 @@ std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<Item>& i
   };
   // The callbacks share the ownership, because an exception may end this function before them.
   const auto call = std::make_shared<Waiting>(items.size());
-  for (size_t i = 0; i < items.size(); ++i) {
-    core.Submit<Answer>(make_op(items[i]), [call, i](Result<Answer> result) {
-      call->results[i] = std::move(result);
-      call->unfinished.DecrementCount();
-    });
+  // A round is encoded only when the one before it has been accepted, which bounds the memory.
+  constexpr size_t kRoundOperations = 1000;
+  constexpr size_t kRoundBytes = size_t{1} << 20U;
+  for (size_t i = 0; i < items.size();) {
+    std::vector<StreamTransport::Submission> round;
+    size_t bytes = 0;
+    for (; i < items.size() && round.size() < kRoundOperations && bytes < kRoundBytes; ++i) {
+      auto submission = core.Prepare<Answer>(make_op(items[i]), [call, i](Result<Answer> result) {
+        call->results[i] = std::move(result);
+        call->unfinished.DecrementCount();
+      });
+      if (!submission) continue;
+      bytes += submission->op.request->ByteSizeLong();
+      round.push_back(*std::move(submission));
+    }
+    core.SubmitTogether(round);
   }
   call->unfinished.Wait();
   return std::move(call->results);

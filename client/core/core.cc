@@ -150,16 +150,20 @@ Result<AnsweredAt> Core::Send(const Op& op, v1::PipelineResponse::Answer& messag
   return answered;
 }
 
-void Core::SubmitToStreams(StreamTransport::Submission submission, StreamTransport::Origin origin) {
-  const Op& op = submission.op;
-  CallTraits traits = TraitsOf(op);
-  traits.is_streamed = true;
-  traits.is_traced = submission.trace != nullptr;
-  traits.prefers_near_node = origin == StreamTransport::Origin::kBlockingCall && !traits.writes;
-  if (traits.prefers_near_node && op.scans() && op.key().find('{') == std::string::npos) {
-    traits.key = key_of_scans_;
+void Core::SubmitTogether(std::span<StreamTransport::Submission> submissions,
+                          StreamTransport::Origin origin) {
+  if (submissions.empty()) return;
+  for (StreamTransport::Submission& submission : submissions) {
+    const Op& op = submission.op;
+    CallTraits& traits = submission.traits = TraitsOf(op);
+    traits.is_streamed = true;
+    traits.is_traced = submission.trace != nullptr;
+    traits.prefers_near_node = origin == StreamTransport::Origin::kBlockingCall && !traits.writes;
+    if (traits.prefers_near_node && op.scans() && op.key().find('{') == std::string::npos) {
+      traits.key = key_of_scans_;
+    }
   }
-  streams().Submit(std::move(submission), traits, origin);
+  streams().Submit(submissions, origin);
 }
 
 StreamTransport& Core::streams() {

@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <type_traits>
 #include <utility>
@@ -86,16 +87,27 @@ class Core {
   // Starts `op`. `done` gets the result on the streams' thread, or at once if `op` is an error.
   template <typename Answer>
   void Submit(Result<Op> op, Pipeline::Done<Answer> done) {
-    if (!op.ok()) return done(op.error());
-    if (IsForkedChild()) return done(ForkError());
+    auto submission = Prepare<Answer>(std::move(op), std::move(done));
+    if (submission) SubmitTogether({&*submission, 1});
+  }
+
+  // These are the two halves of Submit(), for operations that should share their messages.
+  // Prepare() returns nullopt if it has given `done` an error.
+  template <typename Answer>
+  std::optional<StreamTransport::Submission> Prepare(Result<Op> op, Pipeline::Done<Answer> done) {
+    if (!op.ok() || IsForkedChild()) {
+      done(op.ok() ? ForkError() : op.error());
+      return std::nullopt;
+    }
     auto trace = AttemptTrace::Of(*op, options_);
     auto finish = [this, done = std::move(done)](const Op& sent,
                                                  const Result<Response>& response) mutable {
       done(Decode<Answer>(sent, response, accepts_parts()));
     };
-    SubmitToStreams({*std::move(op), std::move(trace), std::move(finish)},
-                    StreamTransport::Origin::kPipeline);
+    return StreamTransport::Submission{*std::move(op), std::move(trace), std::move(finish)};
   }
+  void SubmitTogether(std::span<StreamTransport::Submission> submissions,
+                      StreamTransport::Origin origin = StreamTransport::Origin::kPipeline);
 
   void AwaitSubmitted() {
     if (!IsForkedChild()) streams().AwaitAll();
@@ -180,15 +192,14 @@ class Core {
       if (sent.scans() && response.ok()) NoteSizeOf(response->message.scan());
       call->OnResult(Decode<Answer>(sent, response, accepts_parts()));
     };
-    SubmitToStreams({std::move(op), std::move(trace), std::move(finish)},
-                    StreamTransport::Origin::kBlockingCall);
+    StreamTransport::Submission submission{std::move(op), std::move(trace), std::move(finish)};
+    SubmitTogether({&submission, 1}, StreamTransport::Origin::kBlockingCall);
     return call->Await(options_);
   }
 
   Result<AnsweredAt> Send(const Op& op, v1::PipelineResponse::Answer& message,
                           const std::stop_token& stop);
 
-  void SubmitToStreams(StreamTransport::Submission submission, StreamTransport::Origin origin);
   StreamTransport& streams();
 
   const Options options_;

@@ -238,8 +238,7 @@ void NodeTable::OnServed(NodeIndex node, const ServedBy& served) {
   nodes_[node].avoided_at.reset();
   if (served.owner.empty()) return;
   const std::optional<NodeIndex> owner = routes_.Learn(served.partition, served.owner);
-  if (!served.was_forwarded) return;
-  if (!owner) needs_ring_ = true;
+  if (!owner && served.was_forwarded) needs_ring_ = true;
   if (owner && *owner != kNoNode) nodes_[*owner].avoided_at.reset();
 }
 

@@ -72,15 +72,19 @@ StreamTransport::~StreamTransport() {
   thread_.join();
 }
 
-void StreamTransport::Submit(Submission submission, const CallTraits& traits, Origin origin) {
+void StreamTransport::Submit(std::span<Submission> submissions, Origin origin) {
   const bool is_own_thread = IsOwnThread();
   Lock lock = driver_.Acquire();
-  if (!is_own_thread && origin == Origin::kPipeline) {
-    has_finished_some_.wait(lock, [this] { return unfinished_ < max_underway_; });
+  for (Submission& submission : submissions) {
+    if (!is_own_thread && origin == Origin::kPipeline && unfinished_ >= max_underway_) {
+      is_asleep_ ? Wake() : OnEngineChanged();
+      has_finished_some_.wait(lock, [this] { return unfinished_ < max_underway_; });
+    }
+    const CallId id = engine_.Start(submission.traits, Now());
+    pending_.emplace(id, std::move(submission));
+    ++unfinished_;
+    driver_.ActForStreams(lock);
   }
-  pending_.emplace(engine_.Start(traits, Now()), std::move(submission));
-  ++unfinished_;
-  driver_.ActForStreams(lock);
   // The background thread writes all messages at the end of its iteration.
   if (is_own_thread) return;
   const auto messages =

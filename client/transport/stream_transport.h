@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <thread>
 #include <vector>
 
@@ -43,12 +44,13 @@ class StreamTransport final : private EngineDriver::Streams, private PipelineStr
     Op op;
     std::unique_ptr<AttemptTrace> trace;  // May be null.
     Finish finish;
+    CallTraits traits{};
   };
 
-  // Starts the operation. Neither the background thread nor a blocking call waits for
-  // `max_underway`.
+  // Starts the operations together, so that they share their messages. Neither the background
+  // thread nor a blocking call waits for `max_underway`.
   enum class Origin : bool { kPipeline, kBlockingCall };
-  void Submit(Submission submission, const CallTraits& traits, Origin origin);
+  void Submit(std::span<Submission> submissions, Origin origin);
 
   // Blocks until all submitted operations are finished. Must not run on the background thread.
   void AwaitAll();
