@@ -166,16 +166,15 @@ class Core {
   template <typename Stub, typename Request, typename Message>
   Result<AnsweredAt> Run(Method<Stub, Request, Message> method, const Request& request,
                          Message& response, const RpcPlan& plan,
-                         decltype(UnaryCall::inspect) inspect = {}) {
+                         const decltype(UnaryCall::inspect)& inspect = {}) {
     const auto send = [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
       return (at.stub<Stub>().*method)(&context, request, &response);
     };
     const CallTraits traits{.persistent = plan.persistent,
                             .timeout = plan.timeout.value_or(options_.timeout),
                             .time_factor = plan.scans ? Retry::kPageTimeFactor : 1};
-    return RunUnary(
-        *driver_,
-        {.traits = traits, .send = send, .inspect = std::move(inspect), .stop = plan.stop});
+    return RunUnary(*driver_,
+                    {.traits = traits, .send = send, .inspect = inspect, .stop = plan.stop});
   }
 
   [[nodiscard]] CallTraits TraitsOf(const Op& op) const;

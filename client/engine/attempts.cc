@@ -23,6 +23,7 @@ Retry& Attempts::retry() {
 }
 
 Retry::Step Attempts::OnError(const Error& error, NodeIndex node, Instant now) {
+  has_reached_node_ = true;
   const Retry::Step step = retry().OnError(error);
   if (now >= deadline_) return Retry::Step::kStop;
   if (step == Retry::Step::kNeverHere) never_there_.insert(node);
@@ -40,6 +41,9 @@ bool Attempts::OnNotAdmitted(const Error& error, NodeIndex node) {
     retry().OnUnreachable(error);
     return true;
   }
+  // An endpoint that is not kvd, or is in no cluster, must not end the wait for one that is.
+  const bool is_no_member = error.kind == ErrorKind::kFault || error.reason == Reason::kNodeJoining;
+  if (has_reached_node_ && is_no_member) return true;
   return retry().OnError(error) != Retry::Step::kStop;
 }
 

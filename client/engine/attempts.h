@@ -77,6 +77,7 @@ class Attempts {
   std::optional<Retry> retry_;
   std::set<NodeIndex> passed_over_;
   std::set<NodeIndex> never_there_;
+  bool has_reached_node_ = false;  // An attempt at an admitted node has failed.
 };
 
 }  // namespace kvd::client

@@ -118,7 +118,11 @@ std::optional<Engine::Answered> Engine::OnAnswer(CallId id, ConnectionId connect
   const bool is_in_flight = call != nullptr && call->state == State::kInFlight;
   const bool is_current = is_in_flight && call->connection == connection;
   if (SendQueue* queue = is_streamed ? QueueOf(connection) : nullptr) queue->OnResponse(id);
-  nodes_.OnResponse({connection, is_streamed, is_current ? call->sent_at : Instant()}, now);
+  // A node that is cut off answers stale reads, and holds other calls beyond a short timeout. A
+  // unary call never sees that refusal, so a stale answer must not end the node's silence.
+  if (is_streamed || !call->traits.is_stale) {
+    nodes_.OnResponse({connection, is_streamed, is_current ? call->sent_at : Instant()}, now);
+  }
   if (call == nullptr) return std::nullopt;
 
   const CallTraits& traits = call->traits;
@@ -213,6 +217,7 @@ void Engine::OnBase(ConnectionId connection, const Result<PingResult>& ping, Ins
     const auto& [sent_at, timeout] = query.mapped();
     const Instant ended_at = ping.error().timed_out ? std::max(now, sent_at + timeout) : now;
     nodes_.OnFailure({connection, /*is_streamed=*/false, sent_at, timeout}, ping.error(), ended_at);
+    if (IsBrokenConnection(ping.error())) nodes_.Close(connection);  // As in OnRing().
   } else if (nodes_.IsOpen(connection)) {
     names_.bases.LearnIssued(ping->base, now);
   }

@@ -17,7 +17,7 @@ constexpr Duration kHeadStartOfDial = std::chrono::milliseconds(150);
 constexpr Duration kHeadStartOfHandshake = std::chrono::milliseconds(500);
 
 // How long a dial is awaited by a call that another node has already turned away.
-constexpr Duration kLastChance = std::chrono::seconds(1);
+constexpr Duration kLastChance = std::chrono::seconds(2);
 
 // These limits grow by the round trips of the probe, TCP, TLS, HTTP/2 and the Ping.
 constexpr int kRoundTripsOfDial = 5;
@@ -124,7 +124,10 @@ void NodeTable::DialIfDue(NodeIndex node, const NodeSearch& search, Instant now)
   if (slot.failure) {
     const bool is_fresh = slot.dial_number > search.round_began;
     if (is_fresh && !slot.failure->timed_out) return;
-    Duration delay = search.is_first_round ? Duration::zero() : kReconnectDelay;
+    // A call that may give up after one round needs a dial of its own. Streamed calls that will
+    // wait for the cluster can be so many that they would dial without a pause.
+    const bool needs_own_dial = search.is_first_round && (!search.is_streamed || !has_connected_);
+    Duration delay = needs_own_dial ? Duration::zero() : kReconnectDelay;
     if (IsAnyOpen(search.pool)) delay = kSpareReconnectDelay;
     if (now < slot.failed_at + delay) return;
   }

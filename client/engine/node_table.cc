@@ -119,6 +119,7 @@ void NodeTable::Admit(ConnectionId id, const PingResult& ping, Instant now) {
   if (!failure) {
     slot = {.phase = Slot::Phase::kOpen,
             .serial = id.serial,
+            .connect_timeout = slot.connect_timeout,
             .shortest_response = now - slot.dialled_at,
             .responses = 1};
     has_connected_ = changes_.has_opened = true;
@@ -217,8 +218,13 @@ void NodeTable::OnFailure(const Sent& sent, const Error& error, Instant now) {
     if (IsOutOfService(error) || error.reason == Reason::kOutcomeUnknown) Avoid(id.node, now);
     return;
   }
-  if (IsBrokenConnection(error)) return Close(id);
   Slot* slot = FindIn(id, Slot::Phase::kOpen);
+  if (IsBrokenConnection(error)) {
+    // A proxy may reset one unary call and keep the stream. If the connection itself has broken,
+    // the end of the stream reports that.
+    if (slot == nullptr || !slot->has_stream) Close(id);
+    return;
+  }
   if (slot == nullptr || !error.timed_out) return;
   SilenceDetector& silence = sent.is_streamed ? slot->stream_silence : slot->any_silence;
   if (!silence.OnTimeout(sent.sent_at, sent.silence_limit, now)) return;

@@ -50,7 +50,8 @@ std::optional<Dialer::Outcome> Dialer::Probe(Deadline until) {
   }
   address_ = probe_->address();
   round_trip_ = probe_->round_trip();
-  deadline_ = probe_->deadline();
+  // A distant node needs round trips for the probe, TCP, TLS, HTTP/2 and the Ping.
+  deadline_ = probe_->deadline() + 5 * probe_->round_trip();
   trouble_ = {kConnectedButSilent};
   StartHandshake();
   return std::nullopt;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <system_error>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -43,6 +44,7 @@ void EngineDriver::CarryOut(const Lock& lock, std::unique_ptr<Task>* own) {
     if (own != nullptr) Detach(lock, std::move(*std::exchange(own, nullptr)));
     Detach(lock, std::move(task));
   }
+  if (lacks_thread_ && !is_closing_) StartThreads();
   const NodeTable& nodes = engine_.nodes();
   if (nodes.has_connected() && !has_connected_) has_connected_ = true;
   if (nodes.generation() != generation_) generation_ = nodes.generation();
@@ -77,7 +79,7 @@ std::unique_ptr<Task> EngineDriver::Begin(Action& action) {
 
 void EngineDriver::Wait(Lock& lock, CallId call, Instant until, std::unique_ptr<Task>& own,
                         const std::stop_token& stop) {
-  if (own != nullptr && own->may_block()) Detach(lock, std::move(own));
+  if (own != nullptr && own->may_block()) Detach(lock, std::exchange(own, nullptr));
   if (own != nullptr) {
     lock.unlock();
     const bool has_ended = own->Advance(ToDeadline(std::min(until, Now() + Task::kSlice)));
@@ -98,20 +100,32 @@ void EngineDriver::Wait(Lock& lock, CallId call, Instant until, std::unique_ptr<
 void EngineDriver::Detach(const Lock& /*lock*/, std::unique_ptr<Task> task) {
   if (task == nullptr || is_closing_) return;
   workers_.remove_if([](const Worker& worker) { return worker.is_done; });
-  // The thread inherits this mask, so it takes no signal that the program waits for elsewhere.
+  workers_.emplace_back(std::move(task));
+  StartThreads();
+}
+
+void EngineDriver::StartThreads() {
+  // A thread inherits this mask, so it takes no signal that the program waits for elsewhere.
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
   const absl::Cleanup restore = [&before] { pthread_sigmask(SIG_SETMASK, &before, nullptr); };
-  Worker& worker = workers_.emplace_back();
-  worker.thread =
-      std::jthread([this, &worker, task = std::move(task)](const std::stop_token& stop) mutable {
-        Work(std::move(task), worker, stop);
-      });
+  lacks_thread_ = false;
+  for (Worker& worker : workers_) {
+    if (worker.thread.joinable()) continue;
+    try {
+      worker.thread =
+          std::jthread([this, &worker](const std::stop_token& stop) { Work(worker, stop); });
+    } catch (const std::system_error&) {
+      lacks_thread_ = true;  // The process is at its limit of threads. The next event tries again.
+      return;
+    }
+  }
 }
 
-void EngineDriver::Work(std::unique_ptr<Task> task, Worker& worker, const std::stop_token& stop) {
+void EngineDriver::Work(Worker& worker, const std::stop_token& stop) {
+  std::unique_ptr<Task>& task = worker.task;
   for (bool has_ended = false; !has_ended && !stop.stop_requested();) {
     has_ended = task->Advance(ToDeadline(Now() + Task::kSlice));
     const Lock lock = Acquire();

@@ -8,6 +8,8 @@
 // Threading: thread-safe. Methods that take a Lock need the one that Acquire() returns.
 #pragma once
 
+#include <grpc/grpc.h>
+
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -17,7 +19,7 @@
 #include <mutex>
 #include <stop_token>
 #include <thread>
-#include <vector>
+#include <utility>
 
 #include "client/engine/engine.h"
 #include "client/net/connection.h"
@@ -77,14 +79,26 @@ class EngineDriver {
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
  private:
+  // It keeps gRPC initialized, by which the child of a fork() knows that it lacks a thread.
   struct Worker {
+    explicit Worker(std::unique_ptr<Task> to_run) : task(std::move(to_run)) { grpc_init(); }
+    ~Worker() {
+      thread = {};
+      task.reset();
+      grpc_shutdown();
+    }
+    Worker(const Worker&) = delete;
+    Worker& operator=(const Worker&) = delete;
+
+    std::unique_ptr<Task> task;
     bool is_done = false;
     std::jthread thread;
   };
 
+  void StartThreads();
   void CarryOut(const Lock& lock, std::unique_ptr<Task>* own);
   [[nodiscard]] std::unique_ptr<Task> Begin(Action& action);
-  void Work(std::unique_ptr<Task> task, Worker& worker, const std::stop_token& stop);
+  void Work(Worker& worker, const std::stop_token& stop);
 
   const std::shared_ptr<Credentials> credentials_;
   std::mutex mu_;
@@ -93,6 +107,7 @@ class EngineDriver {
   std::map<CallId, std::condition_variable_any*> waiting_;
   Streams* streams_ = nullptr;
   std::list<Worker> workers_;
+  bool lacks_thread_ = false;  // The system has refused a thread for one of the workers.
   bool is_closing_ = false;
   std::atomic<bool> has_connected_;
   std::atomic<uint64_t> generation_ = 0;

@@ -179,7 +179,7 @@ std::vector<StreamTransport::Outgoing> StreamTransport::TakeMessages(const Lock&
     stream->BeginWrite();
     const Instant now = Now();
     const std::vector<Attempt> attempts = engine_.TakeMessage(id);
-    PipelineStream::Message& message = messages.emplace_back(stream).message;
+    PipelineStream::Message& message = messages.emplace_back(Outgoing{stream, {}}).message;
     message.reserve(attempts.size());
     for (const Attempt& attempt : attempts) {
       message.push_back(RequestFor(pending_.at(attempt.call).op, attempt, now));

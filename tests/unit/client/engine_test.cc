@@ -135,6 +135,22 @@ TEST_F(EngineTest, AnswersToUnaryCallsDoNotHideAStreamThatHangs) {
   EXPECT_EQ(second.id, first.id);
 }
 
+TEST_F(EngineTest, AUnaryCallThatAProxyResetsLeavesTheStreamAlone) {
+  Start({.is_streamed = true});
+  const Attempt unary = UnaryAttempt(Start({}));
+  engine_.OnError(unary.call, unary.connection, {.kind = ErrorKind::kUnreachable}, now_);
+  EXPECT_TRUE(engine_.nodes().IsOpen(unary.connection));
+}
+
+TEST_F(EngineTest, AnEndpointThatIsNotKvdDoesNotEndTheWaitForAnElection) {
+  const CallId id = engine_.Start({.is_streamed = true, .timeout = 5s, .key = "k"}, now_);
+  const ConnectionId first = std::get<action::Connect>(engine_.TakeActions().at(0)).connection;
+  engine_.OnConnectFailed(first, {.refusal = Error{.kind = ErrorKind::kFault}}, now_);
+  Act();
+  engine_.OnError(id, StreamedAttempt().connection, no_majority_, now_);
+  EXPECT_TRUE(engine_.IsRunning(id));
+}
+
 TEST_F(EngineTest, AWriteAfterAnIdleTimeWaitsForAFreshBase) {
   const Attempt read = UnaryAttempt(Start({}));
   Pass(11s);
