@@ -60,10 +60,19 @@ void Engine::OnNotSent(CallId id, Instant now) {
   Settle(now);
 }
 
-void Engine::Cancel(CallId id, Instant now) {
-  KVD_CHECK(!calls_.at(id)->traits.writes, "a write is not cancelled, since it may be applied");
+Error Engine::Cancel(CallId id, Instant now) {
+  Call& call = *calls_.at(id);
+  const bool may_be_applied = call.traits.writes && call.state == State::kInFlight;
+  if (call.state != State::kFailed) {
+    (void)call.attempts.retry().OnError(
+        {.kind = may_be_applied ? ErrorKind::kOutcomeUnknown : ErrorKind::kUnreachable,
+         .message = "the call was cancelled"});
+  }
+  LeaveWindow(call, SendWindow::Feedback::kNone, now);
+  Error error = call.attempts.GiveUp();
   calls_.erase(id);
   Settle(now);
+  return error;
 }
 
 std::vector<ConnectionId> Engine::DueStreams() const {

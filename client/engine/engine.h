@@ -62,8 +62,9 @@ class Engine {
   // Reports that the connection of a unary attempt was found broken before anything was sent.
   void OnNotSent(CallId id, Instant now);
 
-  // Ends a unary call without a result, and without blaming a node. REQUIRES: it is no write.
-  void Cancel(CallId id, Instant now);
+  // Ends a unary call without blaming a node, and returns its error. If its attempt has not been
+  // reported, a write has an unknown outcome.
+  Error Cancel(CallId id, Instant now);
 
   // The connections whose streams have a message to send.
   [[nodiscard]] std::vector<ConnectionId> DueStreams() const;

@@ -43,10 +43,10 @@ Result<ReadyAttempt> AwaitAttempt(EngineDriver& driver, DriverLock& lock, CallId
     if (at->IsReady()) return ReadyAttempt{*attempt, std::move(at)};
     engine.OnNotSent(id, Now());
   }
-  engine.Cancel(id, Now());
+  Error error = engine.Cancel(id, Now());
   driver.Detach(lock, std::move(own));
   driver.Act(lock);
-  return Error{.kind = ErrorKind::kUnreachable, .message = "the call was cancelled"};
+  return error;
 }
 
 grpc::Status SendAttempt(const UnaryCall& call, const ReadyAttempt& ready) {

@@ -34,7 +34,7 @@ struct UnaryCall {
   std::function<Result<ServedBy>(const AnsweredAt&)> inspect{};
 
   AttemptTrace* trace = nullptr;
-  std::stop_token stop{};  // Cancels the attempt and ends the call. Not allowed for a write.
+  std::stop_token stop{};  // Cancels the attempt and ends the call.
 };
 
 [[nodiscard]] Result<AnsweredAt> RunUnary(EngineDriver& driver, const UnaryCall& call);

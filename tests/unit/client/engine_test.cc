@@ -151,6 +151,14 @@ TEST_F(EngineTest, AnEndpointThatIsNotKvdDoesNotEndTheWaitForAnElection) {
   EXPECT_TRUE(engine_.IsRunning(id));
 }
 
+TEST_F(EngineTest, ACancelledWriteHasAnUnknownOutcomeOnlyIfItWasSent) {
+  EXPECT_EQ(engine_.Cancel(Start({.writes = true}), now_).kind, ErrorKind::kUnreachable);
+  const Attempt sent = UnaryAttempt(Start({.writes = true}));
+  const Error error = engine_.Cancel(sent.call, now_);
+  EXPECT_EQ(error.kind, ErrorKind::kOutcomeUnknown);
+  EXPECT_EQ(error.metadata.at("request_id"), sent.id.ToString());
+}
+
 TEST_F(EngineTest, AWriteAfterAnIdleTimeWaitsForAFreshBase) {
   const Attempt read = UnaryAttempt(Start({}));
   Pass(11s);
