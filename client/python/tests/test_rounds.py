@@ -41,6 +41,22 @@ def test_the_ids_of_a_round_are_open_until_it_ends() -> None:
     assert ids.begin(24).client != first.client
 
 
+def test_concurrent_rounds_use_their_client_numbers_again() -> None:
+    ids = RequestIds()
+    first, second = ids.begin(1000), ids.begin(1000)
+    ids.finish(first, 1000)
+    ids.finish(second, 1000)
+    again = [ids.begin(1000), ids.begin(1000)]
+    assert [(each.client, each.done_below) for each in again] == [
+        (first.client, 1001),
+        (second.client, 1001),
+    ]
+    ids.abandon(again[0])
+    ids.finish(again[1], 1000)
+    assert ids.begin(1000).client == second.client
+    assert ids.begin().client not in (first.client, second.client)
+
+
 def test_a_message_has_at_most_1000_operations_and_none_that_has_ended() -> None:
     pipeline = Pipeline(Mock())
     groups = [Group(pipeline.next_first_tag(), _threads.Signal()) for _ in range(4)]

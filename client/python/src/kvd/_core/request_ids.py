@@ -4,7 +4,7 @@ import os
 import re
 import threading
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from .arguments import wrong_type
 
@@ -33,41 +33,61 @@ class RequestId:
         return cls(int(match[1], 16), int(match[2]), base=int(match[3]))
 
 
+@dataclass(slots=True)
+class _Series:
+    """The writes of one client number."""
+
+    client: int
+    next_sequence: int = 1
+    done_below: int = 1
+    finished: dict[int, int] = field(default_factory=dict)
+    """How many writes have ended, by their first sequence."""
+
+
 class RequestIds:
+    """Uses a further client number only while the others have too many open writes.
+
+    A partition keeps the last writes of a client number until a later one says that they are done.
+    """
+
     def __init__(self) -> None:
         self._mutex = threading.Lock()
-        self._draw()
+        self._series: dict[int, _Series] = {}  # By client number, the oldest first.
 
     def begin(self, count: int = 1) -> RequestId:
         """Returns the first of `count` ids with consecutive sequences. They end together."""
         if not self._await_mutex():  # This may be a signal handler that interrupted its holder.
             return RequestIds().begin(count)
         with self._mutex:
-            if self._last + count - self._done_below > _MOST_REMEMBERED:
-                self._draw()
-            self._last += count
-            return RequestId(self._client, self._last - count + 1, self._done_below)
+            series = self._series_with_room(count)
+            series.next_sequence += count
+            return RequestId(series.client, series.next_sequence - count, series.done_below)
 
     def finish(self, write: RequestId, count: int = 1) -> None:
         """Lets the partitions forget the writes of one `begin`, whose outcomes are known."""
-        if write.client != self._client:
+        if (series := self._series.get(write.client)) is None:
             return
         self._await_mutex()
         with self._mutex:
-            if write.client != self._client:
-                return
-            self._finished[write.sequence] = count
-            while self._done_below in self._finished:
-                self._done_below += self._finished.pop(self._done_below)
+            series.finished[write.sequence] = count
+            while series.done_below in series.finished:
+                series.done_below += series.finished.pop(series.done_below)
 
     def abandon(self, write: RequestId) -> None:
         """Has the partitions remember a write that the caller may repeat."""
-        if write.client != self._client:
+        if write.client not in self._series:
             return
         self._await_mutex()
         with self._mutex:
-            if write.client == self._client:
-                self._draw()
+            self._series.pop(write.client, None)
+
+    def _series_with_room(self, count: int) -> _Series:
+        for series in self._series.values():
+            if series.next_sequence + count - series.done_below <= _MOST_REMEMBERED:
+                return series
+        series = _Series(int.from_bytes(os.urandom(8)))
+        self._series[series.client] = series
+        return series
 
     def _await_mutex(self) -> bool:
         """Returns whether it became free soon.
@@ -79,9 +99,3 @@ class RequestIds:
             time.sleep(0.0001)
             naps += 1
         return naps < _MOST_NAPS
-
-    def _draw(self) -> None:
-        self._client = int.from_bytes(os.urandom(8))
-        self._last = 0
-        self._done_below = 1
-        self._finished: dict[int, int] = {}  # How many writes have ended, by their first sequence.
