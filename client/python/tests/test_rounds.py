@@ -120,3 +120,11 @@ def test_the_hook_gets_one_successful_attempt_for_each_key(key: str) -> None:
     with kvd.Client(on_attempt=attempts.append) as client:
         client.put_many({f"{key}/{number}": "" for number in range(30)})
     assert [each.operation for each in attempts if each.error is None] == ["put"] * 30
+
+
+def test_a_key_that_is_given_as_str_and_as_bytes_gets_only_its_last_value(key: str) -> None:
+    attempts: list[kvd.Attempt] = []
+    with kvd.Client(on_attempt=attempts.append) as client:
+        client.put_many({key: b"1", key.encode(): b"2"})
+        assert [each.operation for each in attempts if each.error is None] == ["put"]
+        assert client.get(key) == b"2"

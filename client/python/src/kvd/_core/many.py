@@ -36,7 +36,9 @@ async def put_each(
     spans = list(split_into_rounds(sizes))
     kind, template = writes.request("put", b"-", {} if ttl is None else {"ttl": ttl}, value=b"")
     for span in spans:
-        requests = _puts(kind, template, to_keys(keys[span]), to_values(values[span]))
+        # A str and its bytes are the same key, for which the last value wins.
+        latest = dict(zip(to_keys(keys[span]), to_values(values[span]), strict=True))
+        requests = _puts(kind, template, list(latest), list(latest.values()))
         await _run(caller, requests, span, len(keys), timeout)
 
 
