@@ -26,6 +26,9 @@ namespace {
 constexpr uint32_t kKeysOfFirstFlushPage = 1000;
 constexpr size_t kIndexesAtOnce = 64;
 
+// Each of these may become a transaction with a range check, and thousands would overload the node.
+constexpr size_t kSingleDeletionsAtOnce = 256;
+
 // A client may close its side right after the command. Indexes that are noted this soon still
 // count as those of the command's moment.
 constexpr Duration kFlushBeginsWithin = std::chrono::seconds(1);
@@ -34,6 +37,15 @@ constexpr Duration kFlushBeginsWithin = std::chrono::seconds(1);
 bool MayBeLogCounter(std::string_view key) {
   return KeyTagOf(key) && !ParseEventKey(key) &&
          key.size() + kEventSuffixBytes < node::kMaxBoundBytes;
+}
+
+// Removes up to `most` writes from the front, and returns them.
+std::vector<node::KeyWrite> TakeFirstWrites(std::vector<node::KeyWrite>& writes, size_t most) {
+  const auto end = writes.begin() + static_cast<ptrdiff_t>(std::min(writes.size(), most));
+  std::vector<node::KeyWrite> taken(std::make_move_iterator(writes.begin()),
+                                    std::make_move_iterator(end));
+  writes.erase(writes.begin(), end);
+  return taken;
 }
 
 // One flush on its way. It keeps itself alive until it has ended.
@@ -163,11 +175,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
     std::erase_if(unsent_, [](const auto& partition) { return partition.second.empty(); });
     if (unsent_.empty()) return OnPageDeleted();
     for (auto& [partition, deletions] : unsent_) {
-      const auto end =
-          deletions.begin() + std::min<ptrdiff_t>(std::ssize(deletions), node::kMaxItems);
-      std::vector<node::KeyWrite> batch(std::make_move_iterator(deletions.begin()),
-                                        std::make_move_iterator(end));
-      deletions.erase(deletions.begin(), end);
+      std::vector<node::KeyWrite> batch = TakeFirstWrites(deletions, node::kMaxItems);
       node::Command command{.mutation = partition::Mutation(batch)};
       auto take = [this, batch = std::move(batch)](node::Result& result) {
         if (IsApplied(result)) return;
@@ -180,29 +188,28 @@ class Flush : public std::enable_shared_from_this<Flush> {
   }
 
   // A batch names only the first key that has changed, so each of its keys is now sent by itself.
-  void DeleteFailedKeys() { DeleteEach(failed_keys_, &Flush::DeleteFailedCounters); }
-  void DeleteFailedCounters() { DeleteEach(failed_counters_, &Flush::SendBatches); }
-
-  void DeleteEach(std::vector<node::KeyWrite>& deletions, Step next) {
-    if (deletions.empty()) return (this->*next)();
-    for (node::KeyWrite& deletion : std::exchange(deletions, {})) {
-      auto take = [this, key = deletion.key, next](node::Result& result) {
+  // The counters go last.
+  void DeleteFailedKeys() {
+    std::vector<node::KeyWrite>& failed = failed_keys_.empty() ? failed_counters_ : failed_keys_;
+    if (failed.empty()) return SendBatches();
+    for (node::KeyWrite& deletion : TakeFirstWrites(failed, kSingleDeletionsAtOnce)) {
+      auto take = [this, key = deletion.key](node::Result& result) {
         if (IsApplied(result) || std::get<node::Mismatch>(result).actual == 0) return;
-        if (!task_.client_has_left) DeleteChanged(key, next);
+        if (!task_.client_has_left) DeleteChanged(key);
       };
-      Ask(CommandOf({std::move(deletion)}), std::move(take), next);
+      Ask(CommandOf({std::move(deletion)}), std::move(take), &Flush::DeleteFailedKeys);
     }
   }
 
   // An append changes the counter of a log, and adds an event that the scan may have missed. So a
   // key that may be a counter is deleted only on the condition that it has no events.
-  void DeleteChanged(const std::string& key, Step next) {
+  void DeleteChanged(const std::string& key) {
     std::vector<node::RangeCheck> no_events;
     if (MayBeLogCounter(key)) no_events.push_back({EventRange(key)});
     Ask(
         CommandOf({{.key = key, .action = node::KeyWrite::Action::kDelete}}, /*reservation=*/{},
                   std::move(no_events)),
-        [this](node::Result& result) { (void)IsApplied(result); }, next);
+        [this](node::Result& result) { (void)IsApplied(result); }, &Flush::DeleteFailedKeys);
   }
 
   // Also notes that the flush has deleted something.

@@ -103,5 +103,19 @@ TEST_F(FlushBatchesTest, AChangedKeyWithATagButNoEventsIsDeleted) {
   EXPECT_THAT(backend_.keys, IsEmpty());
 }
 
+TEST_F(FlushBatchesTest, ChangedKeysAreDeletedInSlices) {
+  std::vector<std::string> keys;
+  for (int i = 0; i < 900; ++i) backend_.Put(keys.emplace_back("{t}" + std::to_string(i)), "v");
+  WriteAfterTheScan(keys);
+  Send(session_, "FLUSHALL");
+  // A step serves all operations that are in flight.
+  for (backend_.served.clear(); backend_.Step(); backend_.served.clear()) {
+    EXPECT_LE(backend_.served.size(), 256U);
+    session_.Advance();
+  }
+  EXPECT_EQ(Heard(session_), "+OK");
+  EXPECT_THAT(backend_.keys, IsEmpty());
+}
+
 }  // namespace
 }  // namespace kvd::resp
