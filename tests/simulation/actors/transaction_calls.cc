@@ -115,8 +115,14 @@ void TransactionCalls::JudgeLevel(const node::Operation& operation, bool permitt
   }
 }
 
+// After healing, every id has the base of a Ping, as in the shipped clients. Once a jump of a clock
+// has made a partition forget requests, the base 0 would have every commit refused after its range
+// check, which has ended its reservation.
 node::RequestId TransactionCalls::DrawId() {
   const Process* process = around_.swarm.is_aged() ? AnyProcess() : nullptr;
+  for (const auto& machine : machines_) {
+    if (is_patient_ && process == nullptr) process = machine->process();
+  }
   const uint64_t base = process != nullptr ? process->node().ViewCluster(process->Now()).base : 0;
   return {.client = random_.Next(), .sequence = 1, .base = base};
 }
