@@ -19,7 +19,7 @@ from kvd.v1 import cluster_pb2
 from kvd.v1 import kv_pb2 as pb
 
 Nodes = list[dict[str, str]]
-KEYS = [f"key{number}" for number in range(30)]
+KEYS = [f"key{number}" for number in range(150)]  # Fewer gets would not be routed.
 
 
 def fetch(node: dict[str, str], path: str) -> tuple[int, str]:
@@ -80,6 +80,25 @@ def test_nodes_forward_nothing_for_asyncio(three_nodes: Nodes, endpoints: list[s
     get_each = functools.partial(client.get_many, KEYS, atomic=False)
     with asyncio.Runner() as loop:
         eventually(lambda: forwards_of(lambda: loop.run(get_each()), three_nodes) == 0)
+
+
+def test_a_few_gets_go_to_one_node_which_is_their_owner_if_they_have_one_tag(
+    three_nodes: Nodes, endpoints: list[str]
+) -> None:
+    def nodes_asked_for(keys: list[str]) -> set[str]:
+        attempts.clear()
+        client.get_many(keys, atomic=False)
+        return {each.endpoint for each in attempts if each.number == 1}
+
+    def get_tagged() -> None:
+        for tag in KEYS[:30]:
+            client.get_many([f"{{{tag}}}/{number}" for number in range(3)], atomic=False)
+
+    attempts: list[kvd.Attempt] = []
+    with kvd.Client(endpoints, timeout=PATIENCE, on_attempt=attempts.append) as client:
+        eventually(lambda: nodes_asked_for(KEYS) == set(endpoints))
+        assert len(nodes_asked_for(KEYS[:100])) == 1
+        eventually(lambda: forwards_of(get_tagged, three_nodes) == 0)
 
 
 def test_calls_join_a_crowded_stream_only_while_it_answers(

@@ -13,6 +13,7 @@ from ._core import pipeline
 from ._core.runtime import CallError, Carried, DisconnectedError, Steps, now, open_channel
 
 _LONGEST_SHIELD = 1.0  # For how many seconds a release may delay a cancellation.
+_GATHER_FOR = 0.002  # For how many seconds a busy pipeline may wait for further calls.
 _TIMER_SLACK = 0.003  # By how many seconds a wait may be longer, so that it can share a timer.
 
 _running: set[asyncio.Task[Any]] = set()  # A loop keeps only weak references to its tasks.
@@ -232,6 +233,7 @@ async def _receive(call: Any, carried: Carried, has_more: asyncio.Event) -> None
     try:
         while isinstance(message := await _read(call), bytes):
             carried.on_response(message)
+            has_more.set()  # With fewer operations in flight, `_gather` may be done.
     finally:
         sending.cancel()
         carried.on_end(message if isinstance(message, CallError) else CallError.closed())
@@ -240,9 +242,19 @@ async def _receive(call: Any, carried: Carried, has_more: asyncio.Event) -> None
 async def _send(call: Any, carried: Carried, has_more: asyncio.Event) -> None:
     with contextlib.suppress(CallError):  # The reading task reports it.
         while await has_more.wait():
-            has_more.clear()
-            while message := carried.take():
+            while message := await _gather(carried, has_more):
                 await _outcome(call.write(message))
+
+
+async def _gather(carried: Carried, has_more: asyncio.Event) -> bytes:
+    """Returns the next message, for which a busy pipeline waits a little."""
+    has_more.clear()
+    if carried.is_batch_small():
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(_GATHER_FOR):
+                while await has_more.wait() and carried.is_batch_small():
+                    has_more.clear()
+    return carried.take()
 
 
 class Tasks:

@@ -121,11 +121,7 @@ def _read_all(call: Any, deliver: Callable[[bytes], None], go_on: Callable[[], b
 
 
 def _gather(carried: Carried) -> bytes:
-    """Returns the next message, for which a busy pipeline waits a little.
-
-    A message costs gRPC's threads as much as several operations cost their callers. Small requests
-    get small responses, whose few callers make the next small request, so they never grow unaided.
-    """
+    """Returns the next message, for which a busy pipeline waits a little."""
     until = now() + _GATHER_FOR
     while carried.is_batch_small() and now() < until:
         time.sleep(_GATHER_STEP)

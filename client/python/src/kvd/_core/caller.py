@@ -31,7 +31,8 @@ from .window import SMALL_WRITE_BYTES, Feedback, Slot
 
 OnAttempt = Callable[[Attempt], object]
 
-_SILENCE = 0.3
+SILENCE = 0.3
+
 _BASE_GOOD_FOR = 10.0
 _WATCHES_PER_CONNECTION = 1000  # A node takes 1024 calls at a time on one.
 _MOST_EXCHANGED_BYTES = 128 << 10  # To copy a larger write costs more than a stream saves.
@@ -190,7 +191,7 @@ class Caller:
     def silence_limit(self, connection: Connection, factor: int = 1) -> float:
         """Returns for how long the node may be silent before an attempt is given up."""
         usual, delay = self._answer_time, connection.window.delay()
-        return _SILENCE * factor + 2 * (usual if usual > delay else delay)
+        return SILENCE * factor + 2 * (usual if usual > delay else delay)
 
     def note_answer_time(self, took: float) -> None:
         known = self._answer_time

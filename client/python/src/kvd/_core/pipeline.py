@@ -127,7 +127,11 @@ class Pipeline:
         return CallError(StatusCode.DEADLINE_EXCEEDED, "no answer")
 
     def is_batch_small(self) -> bool:
-        """Whether many callers wait for their answers, and fewer wait to be sent."""
+        """Whether many callers wait for their answers, and fewer wait to be sent.
+
+        A message costs gRPC as much as several operations cost their callers. Small requests get
+        small responses, whose few callers make the next small request, so they never grow unaided.
+        """
         unsent = len(self._unsent)
         if unsent == 0 or unsent * len(self._unsent[0][1]) > _MOST_BYTES // 2:
             return False

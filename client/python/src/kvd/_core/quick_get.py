@@ -10,7 +10,7 @@ from google.protobuf.message import DecodeError
 
 from ..v1 import kv_pb2 as pb
 from .arguments import Seconds, to_timeout
-from .caller import Caller
+from .caller import SILENCE, Caller
 from .operation import Operation
 from .pipeline import Group, encode, refusal_of, timeout_ms
 from .runtime import EXCHANGE_OVERRUN, CallError, now
@@ -62,7 +62,8 @@ async def get(
             group = Group(pipeline.next_first_tag(), caller.runtime.signal())
             try:
                 pipeline.submit(group, _encode(key, options, group.first_tag, seconds), 1)
-                if pipeline.end or not await group.answered.wait(min(limit, seconds)):
+                # Unlike `limit`, the first wait does not vary, so that tasks can share its timer.
+                if pipeline.end or not await group.answered.wait(min(SILENCE, seconds)):
                     await pipeline.wait(group, limit, began + seconds)
             finally:
                 pipeline.withdraw(group)

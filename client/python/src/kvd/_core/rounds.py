@@ -15,10 +15,13 @@ from .nodes import Connection, NoGreetingError
 from .operation import Operation
 from .pipeline import MOST_OPERATIONS, Group, Pipeline, refusal_of, timeout_ms
 from .request_ids import RequestId
+from .routes import Routes
 from .runtime import CallError, now
 from .window import SMALL_WRITE_BYTES
 
 _ROUND_BYTES = 1 << 20
+# For so few gets, a message to each owner costs more than the forwarding that it saves.
+_MOST_UNROUTED_GETS = 128
 
 
 def split_into_rounds(sizes: Iterable[int]) -> Iterator[slice]:
@@ -59,6 +62,14 @@ class _Share:
     is_broken: bool = False
 
 
+def _is_worth_routing(requests: Requests, routes: Routes) -> bool:
+    """A few gets are routed only if they seem to have one partition, as the keys of a tag do."""
+    keys = requests.keys
+    if requests.kind != "get" or len(keys) > _MOST_UNROUTED_GETS:
+        return True
+    return routes.partition_of(keys[0]) == routes.partition_of(keys[-1])
+
+
 class Round:
     def __init__(self, caller: Caller, requests: Requests, timeout: float) -> None:
         caller.runtime.notice_fork()
@@ -68,6 +79,7 @@ class Round:
         self._caller = caller
         self._nodes = caller.nodes
         self._requests = requests
+        self._is_routed = _is_worth_routing(requests, self._nodes.routes)
         self._first_id: RequestId | None = None  # The others follow it in their sequence.
         # It has the round's deadline, and answers the questions that are the same for all.
         self._sample = Operation(requests.kind, requests.template, timeout)
@@ -109,11 +121,14 @@ class Round:
     def _choose_nodes(self) -> None:
         keys = self._requests.keys
         by_owner: defaultdict[str, list[int]] = defaultdict(list)
-        for index, owner in enumerate(map(self._nodes.routes.owner_of, keys)):
-            by_owner[owner].append(index)
+        if self._is_routed:
+            for index, owner in enumerate(map(self._nodes.routes.owner_of, keys)):
+                by_owner[owner].append(index)
+        else:
+            by_owner[""] += range(len(keys))
         for owner, indexes in by_owner.items():
             try:
-                connection = self._nodes.acquire((), keys[indexes[0]])
+                connection = self._nodes.acquire((), keys[indexes[0]] if owner else b"")
             except ValueError:  # The client is closed, as the single calls will report.
                 connection = None
             if connection is None:
@@ -177,21 +192,22 @@ class Round:
         await pipeline.wait(group, limit, deadline)
         pipeline.withdraw(group)
         failures: dict[int, CallError] = {}
-        answers, served = group.answers, []
+        answers, responses = group.answers, []
         for index in share.indexes:
             if (answer := answers.get(index)) is None:
                 failures[index] = pipeline.why_unanswered()
                 connection.on_status(failures[index], group.sent_at, limit, deadline)
             elif answer.HasField(kind):
                 response = self.responses[index] = getattr(answer, kind)
-                served.append(response.served)
+                responses.append(response)
             else:
                 failures[index] = refusal_of(answer)
-        if served and self._sample.needs_majority():
+        if responses and self._sample.needs_majority():
             self._nodes.on_served(connection, None)
-            for each in served:
-                if each.hops or not share.is_owner:  # Otherwise it only confirms the route.
-                    self._nodes.on_served(connection, each)
+            for response in responses if self._is_routed else ():
+                served = response.served
+                if served.hops or not share.is_owner:  # Otherwise it only confirms the route.
+                    self._nodes.on_served(connection, served)
         if not failures:
             caller.note_answer_time(now() - group.sent_at)
         for index, status in failures.items():
