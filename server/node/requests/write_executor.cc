@@ -242,11 +242,13 @@ void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
   router_.Finish(ticket, std::move(why));
 }
 
-// A request id's base may be a time instead of a log index (request_base.h). Refuses the request if
-// that time is later than the command's timestamp.
 std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
-  const Command& command = std::get<Command>(request.operation);
-  if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
+  const uint64_t base = std::get<Command>(request.operation).id->base;
+  // Without a timeline the partition cannot judge the base yet, and Stamp() waits for one.
+  if (!IsIssuedBase(base) || replicas_->Get(request.partition)->timeline().empty() ||
+      TimeOfBase(base, context_.topology->cluster_id) <= expiry_.Now(request.partition)) {
+    return std::nullopt;
+  }
   return RefusalOf(
       Reason::kBaseTooOld, request.partition,
       fmt::format("the base is ahead of the clocks of partition {}; not applied by this "

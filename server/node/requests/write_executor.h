@@ -48,6 +48,10 @@ class WriteExecutor final : public Executor {
   // Takes the result of a PartsJob if that was a probe, and returns whether it was.
   [[nodiscard]] bool OnProbed(Ticket ticket, const Status& status);
 
+  // A request id's base may be a time instead of a log index (request_base.h). Returns the refusal
+  // if that time is ahead of the partition's. REQUIRES: the request is a command with an id.
+  [[nodiscard]] std::optional<Refusal> RefuseBase(const Request& request) const;
+
   // Whether the disks and the clocks allow `mutation`. If not, the request is refused or waits.
   [[nodiscard]] bool Admits(Ticket ticket, const Request& request,
                             const partition::Mutation& mutation);
@@ -88,7 +92,6 @@ class WriteExecutor final : public Executor {
   [[nodiscard]] size_t NextProbe(std::span<const KeyWrite> writes, size_t from) const;
   void Probe(Ticket ticket, const Request& request);
   void AwaitLock(Ticket ticket, Index vote);
-  [[nodiscard]] std::optional<Refusal> RefuseBase(const Request& request) const;
   [[nodiscard]] std::string EncodeForLog(Command& command, PartitionId partition) const;
   void OnOutcome(PartitionId partition, Pending& pending, const partition::Outcome& outcome);
   void RetryOlderTerms(Pending& pending, Term term);

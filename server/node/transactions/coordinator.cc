@@ -44,21 +44,21 @@ bool ChecksRanges(const Request& request) {
                              [](const RangeCheck& check) { return !check.range.empty(); });
 }
 
-// Returns the vote of the intent that locks the highest event key of the logs of `appends`, which
-// is the likeliest to be a key that they need. Returns 0 if only `own` locks any.
-Index FindEventLock(const partition::Transactions& open, const partition::Mutation& appends,
-                    const Attempt& own) {
-  std::pair<uint64_t, Index> highest;
-  for (const KeyWrite& append : appends.writes) {
-    for (const auto& [vote, intent] : open.list().intents) {
-      if (intent->attempt == own) continue;
-      for (const KeyWrite& item : intent->items) {
-        const auto position = EventPositionOf(item.key, append.key);
-        if (position) highest = std::max(highest, std::pair(*position, vote));
-      }
+// Returns writes of those event keys of the logs of `appends` that others than `own` have locked.
+// Only the applier knows which of them the appends need, so a Decide waits for all of them.
+std::vector<KeyWrite> LockedEvents(const partition::Transactions& open,
+                                   const partition::Mutation& appends, const Attempt& own) {
+  std::vector<KeyWrite> locked;
+  for (const auto& [vote, intent] : open.list().intents) {
+    if (intent->attempt == own) continue;
+    for (const KeyWrite& item : intent->items) {
+      const auto has_event = [&item](const KeyWrite& append) {
+        return EventPositionOf(item.key, append.key).has_value();
+      };
+      if (std::ranges::any_of(appends.writes, has_event)) locked.push_back({.key = item.key});
     }
   }
-  return highest.second;
+  return locked;
 }
 
 // Marks a participant's refusal, so that the asked node does not take it for one of the home.
@@ -88,6 +88,8 @@ void Coordinator::Execute(Ticket ticket, Request& request) {
   std::vector<PartitionId> needed = PartitionsOf(command.ranges, placement);
   for (const auto& [partition, items] : parts) needed.push_back(partition);
   std::optional<Refusal> refusal = RefuseMore(home);
+  // At the Decide, a range check would have ended the caller's reservation for nothing.
+  if (!refusal) refusal = writes_.RefuseBase(request);
   for (const PartitionId partition : needed) {
     // Locks in the other partitions would be taken in vain.
     if (refusal || !shard_.routes.LacksMajority(partition, /*may_relay=*/true, now)) continue;
@@ -227,25 +229,27 @@ void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request)
   const partition::Mutation& appends = running->second.appends;
   const Attempt& attempt = running->first;
   if (appends.writes.empty() || !shard_.Reigns(attempt.home)) return Decide(running, {});
-  // Only the applier knows whether a lock on an event's key is in the way. If that has ended an
-  // attempt, the next one waits for the lock. Otherwise attempts would follow one another for as
-  // long as it lasts, and could keep its holder from ever finishing.
-  const Index blocked_by =
-      running->second.is_first ? 0 : FindEventLock(shard_.locks.Of(attempt.home), appends, attempt);
-  const bool must_wait = (blocked_by != 0 || !writes_.IsUnhindered(request, appends)) &&
+  // If a lock on an event's key has ended an attempt, the next one waits for such locks. Otherwise
+  // attempts would follow one another for as long as it lasts, and could keep its holder from ever
+  // finishing.
+  std::vector<KeyWrite> locked;
+  if (!running->second.is_first)
+    locked = LockedEvents(shard_.locks.Of(attempt.home), appends, attempt);
+  const bool must_wait = (!locked.empty() || !writes_.IsUnhindered(request, appends)) &&
                          !partition::IsBroken(partition::AppendRule::kDecideSkipsQueue);
-  must_wait ? AwaitTurn(running, request, blocked_by) : Decide(running, {});
+  must_wait ? AwaitTurn(running, request, std::move(locked)) : Decide(running, {});
 }
 
 // The Decide queues like a write, with the age of its transaction. The attempt still yields to
 // older ones meanwhile, so no cycle of waits lasts.
-void Coordinator::AwaitTurn(Attempts::iterator running, const Request& request, Index blocked_by) {
+void Coordinator::AwaitTurn(Attempts::iterator running, const Request& request,
+                            std::vector<KeyWrite> locked_events) {
   auto& [attempt, state] = *running;
-  std::vector<KeyWrite> items = state.appends.writes;
+  std::vector<KeyWrite> items = std::move(locked_events);
+  std::ranges::copy(state.appends.writes, std::back_inserter(items));
   if (state.unprepared) std::ranges::copy(state.unprepared->writes, std::back_inserter(items));
   Claim claim = Claim::Of(Claim::Kind::kWrite, items);
   claim.attempt = attempt;
-  claim.blocked_by = blocked_by;
   state.turn = {request.age, state.ticket};
   shard_.locks.Enqueue(attempt.home, state.ticket, std::move(claim));
 }

@@ -83,7 +83,8 @@ class Coordinator final : public Executor {
   void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
   void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
-  void AwaitTurn(Attempts::iterator running, const Request& request, Index blocked_by);
+  void AwaitTurn(Attempts::iterator running, const Request& request,
+                 std::vector<KeyWrite> locked_events);
   void LeaveQueue(Attempts::iterator running);
   void CheckRanges(Attempts::iterator running, const Request& request);
   void OnChecked(const Attempt& attempt, RangeCheckPurpose::Outcome outcome);

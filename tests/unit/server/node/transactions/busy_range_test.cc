@@ -142,6 +142,21 @@ TEST_F(BusyRangeTest, ACallerWhoseCheckFailsKeepsItsTurn) {
   EXPECT_FALSE(IsWaiting(next));
 }
 
+TEST_F(BusyRangeTest, ACallerWhoseBaseIsAheadOfTheClocksKeepsItsTurn) {
+  const Age turn = TurnOf(AskForTurn("r/", /*excludes_writers=*/true));
+  const CallId put = world_.Put(kN1, rb_, "put");
+  const RangeCheck check = Unchanged();
+  const uint64_t ahead = world_.at(kN3).ViewCluster(world_.now()).base + 1000;
+  const CallId refused = world_.Call(kN3, Command{.id = RequestId{7, 1, 1, ahead},
+                                                  .mutation = Mutation(std::vector{Set(ra_, "v")}),
+                                                  .is_transaction = true,
+                                                  .reservation = turn,
+                                                  .ranges = {check}});
+  EXPECT_THAT(world_.InTime(refused), StartsWith("BASE_TOO_OLD"));
+  EXPECT_TRUE(IsWaiting(put));
+  ExpectWritten(CommitInTurn(turn, check, ra_));
+}
+
 TEST_F(BusyRangeTest, ExcludedWritersWaitForTheCommitAndReadersDoNot) {
   const Age turn = TurnOf(AskForTurn("r/", /*excludes_writers=*/true));
   const CallId put = world_.Put(kN1, rb_, "put");

@@ -176,6 +176,39 @@ TEST_F(EventLogTest, ADecideThatHasMetALockOnItsEventWaitsForItInsteadOfTryingAg
   EXPECT_THAT(PositionsOf(call), ElementsAre(1));
 }
 
+TEST_F(EventLogTest, ADecideWaitsForAllLocksOnEventsAndNotOnlyForTheHighest) {
+  const PartitionId home = world_.PartitionOfKey(log_);
+  const std::string later_key = world_.KeyOf(kN3, 1);
+  bool frees_later = false;
+  world_.SetFilter([&](World::Sent& sent) {
+    std::erase_if(sent.frame.forwards, [&](const Forward& forward) {
+      const auto* errand = std::get_if<Errand>(&forward.operation);
+      if (errand == nullptr) return false;
+      const auto* finish = std::get_if<partition::Finish>(&errand->step);
+      if (finish == nullptr) return std::holds_alternative<Ask>(errand->step);
+      const bool is_later = finish->attempt.home == world_.PartitionOfKey(later_key);
+      return errand->partition == home && !(is_later && frees_later);
+    });
+    return true;
+  });
+  ExpectWritten(Transact({Set(b_, "v"), IfAbsent(EventKey(log_, 1))}));
+  ExpectWritten(Transact({Set(later_key, "v"), IfAbsent(EventKey(log_, 5))}));
+  const CallId call = world_.Call(
+      kN3,
+      Command{.mutation = Mutation(std::vector{Event("a"), Set(world_.KeyOf(kN3), "v")}),
+              .is_transaction = true},
+      25s);
+  EXPECT_TRUE(IsWaiting(call));
+  const auto last_entry = [&] { return world_.at(kN1).replicas()->Find(home)->last(); };
+  const Index before = last_entry();
+  frees_later = true;
+  world_.PassUntil([&] { return last_entry() > before; });
+  EXPECT_TRUE(IsWaiting(call));
+  EXPECT_EQ(last_entry(), before + 1) << "only the Finish is logged, and no Decide in vain";
+  LoseNothing();
+  EXPECT_THAT(PositionsOf(call), ElementsAre(1));
+}
+
 TEST_F(EventLogTest, ADecideThatWaitsInVainFreesItsKeysAndOneWhoseOwnerDiesGoesOn) {
   for (const bool owner_dies : {false, true}) {
     Lose<partition::Finish, Ask>();
