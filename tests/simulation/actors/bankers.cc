@@ -313,7 +313,7 @@ void Bankers::ScanOn(const node::ScanRequest& request, const Books& books, const
 }
 
 void Bankers::Commit(const Books& books, Items items, const Then& then) {
-  node::Command command{.id = calls_.DrawId(),
+  node::Command command{.id = calls_.DrawId(!books.checks.empty()),
                         .mutation = partition::Mutation(std::move(items)),
                         .is_transaction = true,
                         .ranges = books.checks};

@@ -115,13 +115,13 @@ void TransactionCalls::JudgeLevel(const node::Operation& operation, bool permitt
   }
 }
 
-// After healing, every id has the base of a Ping, as in the shipped clients. Once a jump of a clock
-// has made a partition forget requests, the base 0 would have every commit refused after its range
-// check, which has ended its reservation.
-node::RequestId TransactionCalls::DrawId() {
+node::RequestId TransactionCalls::DrawId(bool checks_ranges) {
   const Process* process = around_.swarm.is_aged() ? AnyProcess() : nullptr;
+  // A jump of a clock can make a partition forget requests. With the base 0, which no shipped
+  // client sends, each commit would then be refused after its range check has ended its
+  // reservation.
   for (const auto& machine : machines_) {
-    if (is_patient_ && process == nullptr) process = machine->process();
+    if (checks_ranges && is_patient_ && process == nullptr) process = machine->process();
   }
   const uint64_t base = process != nullptr ? process->node().ViewCluster(process->Now()).base : 0;
   return {.client = random_.Next(), .sequence = 1, .base = base};

@@ -37,7 +37,7 @@ class TransactionCalls {
   using OnResult = std::function<void(Outcome, const node::Result&)>;
   void WriteForResult(node::Command command, OnResult done);
 
-  [[nodiscard]] node::RequestId DrawId();
+  [[nodiscard]] node::RequestId DrawId(bool checks_ranges = false);
 
   // Repeats `ask` until it has worked. AwaitAll() runs the world until that, and until all calls
   // are answered, and fails it if that takes minutes.
