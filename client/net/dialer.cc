@@ -19,7 +19,7 @@ std::optional<Dialer::Outcome> Dialer::Advance(Deadline until) {
   while (true) {
     const Stage before = stage_;
     if (auto outcome = AdvanceStage(until)) return outcome;
-    if (stage_ == before || may_block()) return std::nullopt;
+    if (stage_ == before || before == Stage::kProbe || may_block()) return std::nullopt;
   }
 }
 
@@ -27,6 +27,9 @@ std::optional<Dialer::Outcome> Dialer::AdvanceStage(Deadline until) {
   switch (stage_) {
     case Stage::kProbe:
       return Probe(until);
+    case Stage::kStartHandshake:
+      StartHandshake();
+      return std::nullopt;
     case Stage::kHandshake:
       return Shake(until);
     case Stage::kDiagnose:
@@ -53,7 +56,7 @@ std::optional<Dialer::Outcome> Dialer::Probe(Deadline until) {
   // A distant node needs round trips for the probe, TCP, TLS, HTTP/2 and the Ping.
   deadline_ = probe_->deadline() + 5 * probe_->round_trip();
   trouble_ = {kConnectedButSilent};
-  StartHandshake();
+  stage_ = Stage::kStartHandshake;
   return std::nullopt;
 }
 

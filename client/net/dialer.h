@@ -48,7 +48,8 @@ class Dialer {
   explicit Dialer(Options options);
 
   // Works until there is an outcome, or until `until` at most unless may_block(). It also returns
-  // when may_block() becomes true. REQUIRES: no earlier call has returned an outcome.
+  // when may_block() becomes true, and when TCP has connected, so that the caller learns that
+  // before the slow start of gRPC. REQUIRES: no earlier call has returned an outcome.
   [[nodiscard]] std::optional<Outcome> Advance(Deadline until);
 
   // Whether the next Advance() diagnoses a failed handshake. That cannot be done in slices, and
@@ -65,7 +66,7 @@ class Dialer {
   [[nodiscard]] const std::vector<machine::SocketAddress>& addresses() const { return addresses_; }
 
  private:
-  enum class Stage : uint8_t { kProbe, kHandshake, kDiagnose, kProbeAgain, kPing };
+  enum class Stage : uint8_t { kProbe, kStartHandshake, kHandshake, kDiagnose, kProbeAgain, kPing };
 
   // Each of these works on one stage, and changes `stage_` if that leads to another.
   std::optional<Outcome> AdvanceStage(Deadline until);

@@ -115,6 +115,8 @@ TEST_F(DialTest, ItStopsBeforeItDiagnosesAFailedHandshake) {
   const RawServer hangs_up(Behaviour::kHangsUp);
   Dialer dialer(To(hangs_up.address()));
   ASSERT_FALSE(dialer.Advance(Deadline::max()));
+  EXPECT_TRUE(dialer.round_trip()) << "it first stops when TCP has connected";
+  ASSERT_FALSE(dialer.Advance(Deadline::max()));
   EXPECT_TRUE(dialer.may_block());
   const auto outcome = Finish(dialer);
   EXPECT_THAT(outcome.trouble.why, ::testing::HasSubstr("it closes the connection"));
@@ -124,7 +126,7 @@ TEST_F(DialTest, ItStopsBeforeItDiagnosesAFailedHandshake) {
 TEST_F(DialTest, ANodeThatDiesDuringTheHandshakeIsReportedAsRefusing) {
   std::optional<RawServer> dying(Behaviour::kHangsUp);
   Dialer dialer(To(dying->address()));
-  ASSERT_FALSE(dialer.Advance(Deadline::max()));
+  while (!dialer.may_block()) ASSERT_FALSE(dialer.Advance(Deadline::max()));
   dying.reset();
   EXPECT_EQ(Finish(dialer).trouble.why, "connection refused");
 }

@@ -156,10 +156,8 @@ TEST_F(RunRangeTest, AListingThroughATunnelDoesNotGoOnAtALocalServer) {
 }
 
 TEST_F(RunRangeTest, DeletingAPrefixKeepsWhatIsWrittenAfterItWasListed) {
-  const client::FakeKvd later;
-  for (int i = 0; i < 10; ++i) Out({"-e", later.address(), "put", "a", "new"});
-  for (const char* owner : {"n1", "n2"}) node_.SetAddress(owner, later.address());
-  node_.LoseAnswers(1'000'000);
+  const auto writer = client::Client::Open({.endpoints = {node_.address()}, .timeout = {}});
+  node_.AfterEachPage([&](const v1::ScanRequest&) { EXPECT_TRUE(writer->Put("a", "new").ok()); });
   EXPECT_EQ(Out({"del", "--prefix", "a", "--yes", "--no-atomic"}),
             "deleted 0 keys, kept 1 written meanwhile\n");
 }
