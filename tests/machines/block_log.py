@@ -98,6 +98,18 @@ class BlockLog:
             raise RuntimeError(f"the disk has never received {text!r}")
         return next(number for number, flush in enumerate(self.flushes) if flush.position > found)
 
+    def pieces_up_to(self, text: bytes, flush: int) -> list[Write]:
+        """The flush's writes, up to the first sector of the disk that has `text`.
+
+        The kernel may split a write anywhere, so only the place on the disk says what comes first.
+        """
+        writes = self.flushes[flush].writes
+        found = min(write.offset + at for write in writes
+                    if (at := self.data(write).find(text)) >= 0)
+        end = (found // SECTOR + 1) * SECTOR
+        return [write._replace(size=min(write.size, end - write.offset))
+                for write in writes if write.offset < end]
+
     def writes_journal(self, flush: int) -> bool:
         """Whether the file system changes names or sizes. Most flushes only overwrite data."""
         return any(self._bytes[write.position:write.position + 4] in _JOURNAL_MAGICS

@@ -107,12 +107,13 @@ class Stage:
         """Begins the recording anew, from a power cut in the middle of a batch of the log."""
         mark = b"this write is torn"
         with Client(self.writers.addresses[0]) as client:
-            client("set", "torn", mark + b"." * 50_000)
+            client("set", "torn", mark * 3000)
         self._guest.cut_power()
         log = self.recording.log()
-        cut = Cut(log.first_flush_of(mark), Kept.HALVES, seed=0)
+        cut = Cut(log.first_flush_of(mark), Kept.NONE, seed=0)
         replay = Replay(self.recording.start(), log, self._scratch)
         replay.go_to(cut)
+        replay.state.apply(log, log.pieces_up_to(mark, cut.flush))
         self.recording.start().copy_from(replay.state)
         self.recording.acks[:] = [ack._replace(position=0) for ack in self.recording.acks
                                   if ack.position <= log.flushes[cut.flush].position]
