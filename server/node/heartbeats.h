@@ -23,7 +23,6 @@
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
-#include "server/node/replicas/slowness_detector.h"
 #include "server/node/replicas/stall_detector.h"
 #include "server/node/watch/recent_events.h"
 
@@ -34,8 +33,7 @@ class Heartbeats {
   Heartbeats(const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
              const StallDetector& stalls, const Leadership& leadership, const Clocks& clocks,
-             const RecentEvents& recent, const LockTable& locks, const Incidents& incidents,
-             SlownessDetector& slowness)
+             const RecentEvents& recent, const LockTable& locks, const Incidents& incidents)
       : context_(context),
         outbox_(outbox),
         peers_(peers),
@@ -47,8 +45,7 @@ class Heartbeats {
         clocks_(clocks),
         recent_(recent),
         locks_(locks),
-        incidents_(incidents),
-        slowness_(slowness) {}
+        incidents_(incidents) {}
 
   // Sends the periodic heartbeats, except to peers that granted a pause. REQUIRES: founded.
   void Send(Instant now);
@@ -73,7 +70,7 @@ class Heartbeats {
   void SendDue(bool is_beat, Instant now);
 
   void Refresh(Instant now);
-  [[nodiscard]] Heartbeat Make(NodeId peer, Instant now);
+  [[nodiscard]] Heartbeat Make(NodeId peer, Instant now) const;
   void AnnounceOwned(NodeId peer, Instant now, Heartbeat& heartbeat);
 
   const Context& context_;
@@ -89,7 +86,6 @@ class Heartbeats {
   const RecentEvents& recent_;
   const LockTable& locks_;
   const Incidents& incidents_;
-  SlownessDetector& slowness_;
   Configured configured_;
   SentinelReport sentinel_;
   ProgressMeter catch_up_;    // Of this node's own lag.

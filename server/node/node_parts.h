@@ -14,8 +14,7 @@
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
 //                          Heartbeats
 //   keys that expire       Clocks, Expiry
-//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, SlownessDetector,
-//                          Damage, Incidents
+//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, Damage, Incidents
 //   repair                 ReplicaChecks, Verifier, RenewalPlanner
 //
 // The components share one Context, query each other through their public methods, and add the I/O
@@ -62,7 +61,6 @@
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
-#include "server/node/replicas/slowness_detector.h"
 #include "server/node/replicas/stall_detector.h"
 #include "server/node/requests/admin_executor.h"
 #include "server/node/requests/admission.h"
@@ -137,12 +135,11 @@ struct NodeParts {
   PeerIncarnations incarnations{context, effects, outbox};
   DiskBacklog backlog;
   StallDetector stalls;
-  SlownessDetector slowness{context, outbox, peers};
   RoutingTable routes{options.majority_timeout, context, peers, replicas, stalls};
   DiskSpace disk{context, outbox, peers, replicas};
   Damage damage{context.shard, effects, outbox, replicas};
-  Leadership leadership{options.handback, options.replicas, context, peers, replicas, disk,
-                        damage,           stalls,           slowness};
+  Leadership leadership{
+      options.handback, options.replicas, context, peers, replicas, disk, damage, stalls};
   Clocks clocks{context};
   Expiry expiry{context, effects, replicas, clocks};
   ReadBounds bounds{options.recent_changes};
@@ -179,8 +176,8 @@ struct NodeParts {
                          transactions.reader()};
   WatchService watches;
   Incidents incidents;
-  Heartbeats heartbeats{context,    outbox, peers,          replicas, disk,      damage,  stalls,
-                        leadership, clocks, watches.recent, locks,    incidents, slowness};
+  Heartbeats heartbeats{context, outbox,     peers,  replicas,       disk,  damage,
+                        stalls,  leadership, clocks, watches.recent, locks, incidents};
 };
 
 }  // namespace kvd::node

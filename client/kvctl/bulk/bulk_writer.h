@@ -37,12 +37,11 @@ namespace kvd::kvctl {
 
 // Lets a writer wait through outages. A write of unknown outcome is then repeated under its request
 // id until the outcome is known, so that it cannot be applied after a later write of its key.
-class OutageHandler {
+class Patience {
  public:
-  virtual ~OutageHandler() = default;
+  virtual ~Patience() = default;
 
-  // Comes before each request, and returns its timeout. After errors it asks a Retrier, which
-  // pauses or fails.
+  // Comes before each request, and returns its timeout. Pauses or fails if there were errors.
   virtual Result<Duration> AwaitTurn() = 0;
 
   // Comes several times a second while a request has no answer.
@@ -57,7 +56,7 @@ class BulkWriter {
     bool keeps_others = false;
     bool skips_too_large = false;  // Such a key fails only AwaitAll().
     UndoRecorder* recorder = nullptr;
-    OutageHandler* outages = nullptr;
+    Patience* patience = nullptr;
     uint64_t first_line = 0;
   };
 

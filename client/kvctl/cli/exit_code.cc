@@ -1,85 +1,49 @@
 #include "client/kvctl/cli/exit_code.h"
 
-#include <algorithm>
 #include <array>
-#include <cstdint>
 
 namespace kvd::kvctl {
 namespace {
 
-enum class Persistence : uint8_t { kTransient, kUncertain, kPermanent };
-
-struct ErrorClass {
-  ExitCode exit_code;
-  Persistence persistence;
-};
-
-ErrorClass ClassOfReason(Reason reason) {
-  using enum Persistence;
+ExitCode OfRefusal(Reason reason) {
   switch (reason) {
     case Reason::kNoMajority:
     case Reason::kNodeDraining:
     case Reason::kNodeJoining:
     case Reason::kNotOwner:
     case Reason::kBaseTooOld:
-      return {ExitCode::kRefused, kTransient};
     case Reason::kNodeTooOld:
-      return {ExitCode::kRefused, kPermanent};
+      return ExitCode::kRefused;
     case Reason::kOutcomeUnknown:
-      return {ExitCode::kOutcomeUnknown, kUncertain};
+      return ExitCode::kOutcomeUnknown;
     case Reason::kKeyTooLarge:
     case Reason::kValueTooLarge:
-      return {ExitCode::kLimit, kPermanent};
     case Reason::kOverloaded:
     case Reason::kDiskFull:
-      return {ExitCode::kLimit, kTransient};
+      return ExitCode::kLimit;
     case Reason::kBadRequest:
-      return {ExitCode::kUsage, kPermanent};
     case Reason::kRequestIdReused:
-      return {ExitCode::kUsage, kUncertain};
+      return ExitCode::kUsage;
     case Reason::kUnauthenticated:
     case Reason::kPermissionDenied:
-      return {ExitCode::kNotPermitted, kPermanent};
+      return ExitCode::kNotPermitted;
     case Reason::kUnsafeChange:
-      return {ExitCode::kUnsafe, kUncertain};
     case Reason::kJobConflict:
     case Reason::kHistoryLost:
-      return {ExitCode::kUnsafe, kPermanent};
+      return ExitCode::kUnsafe;
     case Reason::kNotFound:
-      return {ExitCode::kNotFound, kUncertain};
+      return ExitCode::kNotFound;
     case Reason::kDataDamaged:
-      return {ExitCode::kDamaged, kUncertain};
+      return ExitCode::kDamaged;
     case Reason::kWrongCluster:
-      return {ExitCode::kError, kPermanent};
     case Reason::kWrongNode:
     case Reason::kNameInUse:
     case Reason::kNodeRemoved:
     case Reason::kStaleRequest:
     case Reason::kInternal:
-      return {ExitCode::kError, kUncertain};
+      return ExitCode::kError;
   }
-  return {ExitCode::kError, kUncertain};
-}
-
-ErrorClass ClassOfError(const client::Error& error) {
-  using enum Persistence;
-  const ErrorClass of_reason = ClassOfReason(error.reason.value_or(Reason::kInternal));
-  switch (error.kind) {
-    case client::ErrorKind::kBadRequest:
-      return {ExitCode::kUsage, kPermanent};
-    case client::ErrorKind::kUnreachable:
-      return {ExitCode::kUnreachable, kTransient};
-    case client::ErrorKind::kRefused:
-      return of_reason;
-    case client::ErrorKind::kTimedOut:
-      return {ExitCode::kRefused, kTransient};
-    case client::ErrorKind::kOutcomeUnknown:
-      // The reason, if any, is that of a later attempt. An earlier one may have been applied.
-      return {ExitCode::kOutcomeUnknown, std::max(of_reason.persistence, kUncertain)};
-    case client::ErrorKind::kFault:
-      return {ExitCode::kError, kUncertain};
-  }
-  return {ExitCode::kError, kUncertain};
+  return ExitCode::kError;
 }
 
 constexpr std::array<ExitCodeMeaning, 15> kMeanings = {{
@@ -107,15 +71,27 @@ std::span<const ExitCodeMeaning> ExitCodeMeanings() {
 }
 
 ExitCode ExitCodeOf(const client::Error& error) {
-  return ClassOfError(error).exit_code;
+  switch (error.kind) {
+    case client::ErrorKind::kBadRequest:
+      return ExitCode::kUsage;
+    case client::ErrorKind::kUnreachable:
+      return ExitCode::kUnreachable;
+    case client::ErrorKind::kRefused:
+      return OfRefusal(error.reason.value_or(Reason::kInternal));
+    case client::ErrorKind::kTimedOut:
+      return ExitCode::kRefused;
+    case client::ErrorKind::kOutcomeUnknown:
+      return ExitCode::kOutcomeUnknown;
+    case client::ErrorKind::kFault:
+      return ExitCode::kError;
+  }
+  return ExitCode::kError;
 }
 
 bool IsTransient(const client::Error& error) {
-  return ClassOfError(error).persistence == Persistence::kTransient;
-}
-
-bool IsPermanent(const client::Error& error) {
-  return ClassOfError(error).persistence == Persistence::kPermanent;
+  if (error.reason == Reason::kNodeTooOld) return false;  // Lasts until an upgrade.
+  const ExitCode code = ExitCodeOf(error);
+  return code == ExitCode::kUnreachable || code == ExitCode::kRefused || code == ExitCode::kLimit;
 }
 
 }  // namespace kvd::kvctl

@@ -33,4 +33,9 @@ bool JobTracker::OnPoll(const client::Job& job, Duration now) {
   return milestones_.OnPoll(PercentDone(job), now);
 }
 
+bool AnswerTimeout::OnSilence(Duration now) {
+  if (!silent_since_) silent_since_ = now;
+  return now - *silent_since_ >= kLimit;
+}
+
 }  // namespace kvd::kvctl

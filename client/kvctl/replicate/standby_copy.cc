@@ -47,10 +47,13 @@ Result<> CheckCopyDirection(CopyMonitor& monitor, const client::ClusterStatus& s
 }
 
 Result<> AwaitStandbyEnforced(CopyMonitor& monitor, uint32_t revision) {
-  return monitor.Await(std::chrono::milliseconds(25), [&]() -> Result<bool> {
+  constexpr Duration kPause = std::chrono::milliseconds(25);
+  while (true) {
     KVD_ASSIGN_OR_RETURN(const auto status, monitor.StatusOf(monitor.target()));
-    return NodesFailing(status, EnforcesStandbys(revision)).empty();
-  });
+    if (NodesFailing(status, EnforcesStandbys(revision)).empty()) return Ok();
+    Rest(monitor.source().session, kPause);
+    KVD_RETURN_IF_ERROR(monitor.Tick());
+  }
 }
 
 Result<> SaveCopyId(StateFile& file, CopyState& state, uint64_t copy_id) {
@@ -75,7 +78,7 @@ Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, State
                   .source = state.source,
                   .source_name = source.cluster};
   Session& target = monitor.target().session;
-  const auto revision = monitor.RetrierOf(monitor.target()).Run([&] {
+  const auto revision = monitor.Persist<uint32_t>(monitor.target(), [&] {
     return client::Admin(target.cluster()).SetStandby(standby, {.timeout = monitor.AskTimeout()});
   });
   if (!revision.ok()) {

@@ -16,6 +16,5 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec PingCommand();
 [[nodiscard]] CommandSpec LogLevelCommand();
 [[nodiscard]] CommandSpec PreferCommand();
-[[nodiscard]] CommandSpec WaitCommand();
 
 }  // namespace kvd::kvctl

@@ -4,7 +4,6 @@
 
 #include "server/rpc/codec/convert.h"
 #include "server/runtime/effect_lock.h"
-#include "server/runtime/steady_clock.h"
 
 namespace kvd::rpc {
 namespace {
@@ -30,7 +29,8 @@ Link::Link(std::shared_ptr<LinkListener> listener, EventLoop& loop)
     : listener_(std::move(listener)),
       loop_(loop),
       serial_(++links_created),
-      always_reads_on_(listener_->HasSeveralShards()) {}
+      always_reads_on_(listener_->HasSeveralShards()),
+      queue_(FrameQueue::Options{}) {}
 
 std::vector<uint64_t> Link::Queue(node::Frame&& frame) {
   runtime::EffectLock lock(&mu_);
@@ -49,30 +49,26 @@ void Link::Flush() {
   loop_.PostAtOnce([this] { WriteNext(); });  // `busy_` keeps the link alive.
 }
 
-Multiplexer::Outgoing Link::TakeQueued(bool& must_end) {
-  const Instant now = runtime::SteadyClock().Now();
+std::optional<node::Frame> Link::TakeQueued() {
   runtime::EffectLock lock(&mu_);
-  must_end = queue_.HasOutdatedForwards(now);
-  Multiplexer::Outgoing next = ended_ || must_end ? Multiplexer::Outgoing() : queue_.Take(now);
-  sending_ = !next.empty();
+  std::optional<node::Frame> next = ended_ ? std::nullopt : queue_.Take();
+  sending_ = next.has_value();
   return next;
 }
 
 // Writes the next queued frame. REQUIRES: the caller has set `sending_`, so it is the only writer.
 void Link::WriteNext() {
-  bool must_end = false;
-  Multiplexer::Outgoing next = TakeQueued(must_end);
-  if (must_end) Cancel();
-  if (next.empty()) return Release();
-  if (next.frame) next.frame->log = listener_->LogNow();
+  std::optional<node::Frame> next = TakeQueued();
+  if (!next) return Release();
+  next->log = listener_->LogNow();
   peer_pb::Frame& frame = writing_.Renew();
-  next.MoveTo(frame);
+  rpc::Write(*std::move(next), frame);
   StartWrite(frame, &written_);
 }
 
 bool Link::IsSending() {
   runtime::EffectLock lock(&mu_);
-  return (sending_ || queue_.HasBulk()) && !ended_;
+  return sending_ && !ended_;
 }
 
 void Link::Cancel() {
@@ -111,22 +107,16 @@ void Link::Opened(bool ok) {
 }
 
 void Link::Deliver() {
-  const Instant now = runtime::SteadyClock().Now();
-  peer_pb::Frame& wire = reading_.frame();
-  FragmentAssembler::Incoming in = assembler_.Take(wire, now);
-  const size_t bytes = sizeof(node::Frame) + in.bytes;
-  if (in.frame && ReadAhead::ShowsSeveralShards(*in.frame)) always_reads_on_ = true;
-  const bool is_busy = in.frame && (always_reads_on_ || !wire.fragment().empty() ||
-                                    ReadAhead::IsOfBusyPeer(*in.frame));
-  bool has_more_to_write = false;
-  bool reads_on = true;
+  const size_t bytes = sizeof(node::Frame) + reading_.frame().ByteSizeLong();
+  std::optional<node::Frame> frame = Take(reading_.frame());
+  if (frame && ReadAhead::ShowsSeveralShards(*frame)) always_reads_on_ = true;
+  const bool is_busy = frame && (always_reads_on_ || ReadAhead::IsOfBusyPeer(*frame));
+  bool reads_on = false;
   {
     runtime::EffectLock lock(&mu_);
-    has_more_to_write = queue_.OnRead(wire, now);
-    if (in.is_for_node) reads_on = read_ahead_.OnRead(bytes, is_busy);
+    reads_on = read_ahead_.OnRead(bytes, is_busy);
   }
-  if (has_more_to_write) Flush();
-  if (in.is_for_node) listener_->OnFrame(self_, std::move(in.frame), ReadToken(self_, bytes));
+  listener_->OnFrame(self_, std::move(frame), ReadToken(self_, bytes));
   if (reads_on) ReadNext();
 }
 

@@ -20,7 +20,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class ScriptedOutages final : public OutageHandler {
+class ScriptedPatience final : public Patience {
  public:
   Result<Duration> AwaitTurn() override { return timeout; }
   Result<> OnWait(Duration /*waited*/) override { return Ok(); }
@@ -123,16 +123,16 @@ TEST_F(BulkWriterTest, ASequenceEndsAtAWriteThatFails) {
 }
 
 TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
-  ScriptedOutages outages;
-  BulkWriter writer(session_, {.outages = &outages});
+  ScriptedPatience patience;
+  BulkWriter writer(session_, {.patience = &patience});
   WarmUp(writer);
   const size_t earlier = node_.ids().size();
-  outages.timeout = std::chrono::milliseconds(200);
+  patience.timeout = std::chrono::milliseconds(200);
   bool was_unknown = false;
-  outages.on_error = [&](const client::Error& error) {
+  patience.on_error = [&](const client::Error& error) {
     if (error.kind != client::ErrorKind::kOutcomeUnknown || std::exchange(was_unknown, true))
       return;
-    outages.timeout = std::chrono::seconds(60);
+    patience.timeout = std::chrono::seconds(60);
     node_.RefuseNext(1, {.reason = Reason::kDiskFull, .message = "full"});
     node_.Resume();
   };
@@ -148,15 +148,15 @@ TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
 }
 
 TEST_F(BulkWriterTest, ADeletionThatMeetsItsOwnForgottenAttemptHasDeletedItsKey) {
-  ScriptedOutages outages;
-  BulkWriter writer(session_, {.keeps_others = true, .outages = &outages});
+  ScriptedPatience patience;
+  BulkWriter writer(session_, {.keeps_others = true, .patience = &patience});
   WarmUp(writer);
   const Version old = session_.cluster().Put("{t}kept", "old")->version;
   ASSERT_TRUE(session_.cluster().Put("{t}kept", "new").ok());
-  outages.timeout = std::chrono::milliseconds(200);
-  outages.on_error = [&](const client::Error& error) {
+  patience.timeout = std::chrono::milliseconds(200);
+  patience.on_error = [&](const client::Error& error) {
     if (error.kind != client::ErrorKind::kOutcomeUnknown) return;
-    outages.timeout = std::chrono::seconds(60);
+    patience.timeout = std::chrono::seconds(60);
     node_.RefuseNext(HasForgottenId(error) ? 0 : 100,
                      {.reason = Reason::kBaseTooOld, .message = "", .metadata = {{"base", "1"}}});
     node_.Resume();
