@@ -17,6 +17,7 @@
 #include "common/incident.h"
 #include "common/key_placement.h"
 #include "common/owner_preference.h"
+#include "common/slowness.h"
 #include "common/standby.h"
 #include "common/types.h"
 #include "common/uuid.h"
@@ -247,6 +248,9 @@ struct NodeLoad {
   std::string started_by = {};
 
   std::vector<Incident> incidents = {};  // The faults that the node has met lately.
+
+  // Set while the node is much slower than its peers, and so gives up its leaderships.
+  std::optional<Slowness> slowness = {};
 
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {

@@ -163,7 +163,8 @@ limits:
                                  # default at feature level 11.
 
 timeouts:
-  request: 2s                    # A request without a deadline gets this much time.
+  request: 2s                    # A request without a deadline gets this much time, and a write
+                                 # gets it again for each 128 KiB.
   request_max: 30s               # Longer deadlines are shortened to this.
   peer_connect: 5s               # A node has this long to connect to another, TLS included. The time
                                  # doubles after each timeout, up to 30s.

@@ -102,6 +102,9 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->ignores_file_access = node.load().ignores_file_access();
     status.load->stall_cause = node.load().stall_cause();
     status.load->started_by = node.load().started_by();
+    if (node.load().has_slowness()) {
+      status.load->slowness = Slowness::FromMessage(node.load().slowness());
+    }
     for (const v1::Incident& each : node.load().incidents()) {
       status.load->incidents.push_back(Incident::FromMessage(each));
     }

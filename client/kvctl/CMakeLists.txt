@@ -8,15 +8,18 @@ kvd_module(client/kvctl
           cert/render_cert.cc cert/renewal.cc cert/x509.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
           cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/replace_file.cc
-          cli/cluster_traces.cc cli/session.cc cli/settings.cc cli/ttl.cc
+          cli/cluster_traces.cc cli/retrier.cc cli/session.cc cli/settings.cc cli/ttl.cc
+          cli/known_members.cc cli/members_file.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/commands_maintenance.cc jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           jobs/rollout.cc
           health/absence.cc health/advice.cc health/crowding.cc health/incident_checks.cc
           health/explanation.cc health/health.cc health/link_faults.cc health/node_checks.cc
           health/node_texts.cc health/outlook.cc health/ownership.cc
+          health/paths.cc health/verdicts.cc
           health/placement_checks.cc health/preference.cc health/reach_checks.cc
           health/service_hints.cc health/settings_checks.cc health/survey.cc health/time_checks.cc
+          health/slow_node.cc
           bulk/bulk.cc bulk/bulk_writer.cc bulk/collection_writer.cc bulk/impact.cc
           bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
           bulk/whole_key.cc bulk/large_string.cc bulk/scan_deleter.cc
@@ -36,6 +39,8 @@ kvd_module(client/kvctl
           replicate/target_history.cc replicate/target_writer.cc replicate/collection_copier.cc
           replicate/standby_reporter.cc replicate/update_file.cc replicate/update_receiver.cc
           replicate/counter_guard.cc replicate/log_order.cc
+          rolling/commands_rolling.cc rolling/node_command.cc rolling/restart_watch.cc
+          rolling/rolling_progress.cc rolling/rolling_run.cc rolling/rolling_store.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/activity_poller.cc status/cluster_activity.cc
@@ -43,7 +48,8 @@ kvd_module(client/kvctl
           status/commands_verify.cc
           status/render_ring.cc status/render_status.cc
           status/render_top.cc status/verify_report.cc status/surveyor.cc
-          status/commands_prefer.cc
+          status/commands_prefer.cc status/commands_wait.cc status/path_tester.cc
+          status/probing.cc status/readiness.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/cluster_clock.cc transfer/commands_export.cc
           transfer/commands_import.cc transfer/export_collections.cc transfer/export_file.cc

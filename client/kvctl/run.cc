@@ -20,6 +20,7 @@
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/lock/commands.h"
 #include "client/kvctl/replicate/commands.h"
+#include "client/kvctl/rolling/commands.h"
 #include "client/kvctl/shell/commands.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/transfer/commands.h"
@@ -28,6 +29,9 @@
 
 namespace kvd::kvctl {
 namespace {
+
+constexpr std::string_view kStateGroup = "State of the cluster";
+constexpr std::string_view kChangesGroup = "Changes of the cluster";
 
 std::vector<CommandSpec> MakeCommands() {
   std::vector<CommandSpec> all;
@@ -41,10 +45,10 @@ std::vector<CommandSpec> MakeCommands() {
       {DuCommand(), WatchCommand(), EventsCommand(), ExportCommand(), ImportCommand()});
   add("Backups", {BackupCommand(), RestoreCommand(), UndoCommand(), ReplicateCommand(),
                   CompareCommand(), PromoteCommand()});
-  add("State of the cluster", StatusCommands());
-  add("Changes of the cluster", ChangeCommands());
-  add("Changes of the cluster",
-      {JobsCommand(), MaintenanceCommand(), PreferCommand(), AccessCommand()});
+  add(kStateGroup, StatusCommands());
+  add(kChangesGroup, ChangeCommands());
+  add(kChangesGroup, {RollingCommand()});
+  add(kChangesGroup, {JobsCommand(), MaintenanceCommand(), PreferCommand(), AccessCommand()});
   add("Tools", {BenchCommand(), ShellCommand(), ContextCommand(), CertCommand()});
   add("Tools", InfoCommands());
   return all;
@@ -94,6 +98,16 @@ Result<> Dispatch(Session& session, const CommandLine& line) {
   return line.command->run(session, line);
 }
 
+// Whoever looks at the cluster or changes it keeps the context up to date. A command on keys asks
+// only now and then, so that it stays as fast as with --endpoints.
+void RefreshMembersAfter(Session& session, const CommandLine& line, ExitCode code) {
+  const bool was_answered = code == ExitCode::kDone || code == ExitCode::kNotFound ||
+                            code == ExitCode::kNotWritten || code == ExitCode::kDegraded;
+  if (!was_answered || line.command == nullptr) return;
+  session.RefreshMembers(line.command->group == kStateGroup ||
+                         line.command->group == kChangesGroup);
+}
+
 // Runs one command line. `shell` is the `kvctl shell` that read it, or null outside a shell.
 ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const Work& work,
                const Environment& environment, Console& console) {
@@ -136,6 +150,7 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
   const ExitCode code = session.Report(work ? work(session) : Dispatch(session, *line));
   // The cluster may have come up while the command ran. If this fails, the next command asks.
   if (code == ExitCode::kDone) (void)session.PinShell().ok();
+  RefreshMembersAfter(session, *line, code);
   return code;
 }
 

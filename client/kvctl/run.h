@@ -16,6 +16,7 @@
 //   events    event logs
 //   health    what is wrong with a cluster, and what to do; tests/advice follows that advice
 //   status    status, ring, doctor, prefer, verify, top and the like
+//   rolling   restarting one node after another
 //   access    editing the policy, and waiting for all nodes
 //   transfer  export and import
 //   backup, undo, replicate, bench and shell: these commands, and those that go with them

@@ -24,7 +24,7 @@ set(headers
   client/result.h client/scan.h client/transaction.h client/verification.h client/watch.h
   common/check.h common/clock.h common/copy_claim.h common/hash.h common/key_placement.h
   common/log.h common/parts.h common/random.h common/refusal.h common/types.h common/uuid.h
-  common/compression.h common/incident.h common/owner_preference.h
+  common/compression.h common/incident.h common/owner_preference.h common/slowness.h
   common/standby.h config/access.h config/choices.h)
 list(TRANSFORM headers PREPEND ${PROJECT_SOURCE_DIR}/)
 target_sources(kvd_library

@@ -165,6 +165,18 @@ groups:
             The node keeps its earlier settings or certificate, and may not start again with these files.
           next: >-
             journalctl -u kvd@NODE names the mistake. Correct the file, and run systemctl reload kvd@NODE.
+      - alert: KvdNodeSlow
+        expr: kvd_node_slow > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk or the link of {{ $labels.instance }} is much slower than those of its peers"
+          description: >-
+            The node has handed its partitions over where it could. Writes become slow if a majority needs
+            it, as while another node is down.
+          next: >-
+            kvctl status says whether it is the disk or the link. See "A slow node" in
+            manual/reference/damage.md.
       # A node may mend itself between two scrapes.
       - alert: KvdDiskStalled
         expr: kvd_storage_stalled > 0

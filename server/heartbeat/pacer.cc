@@ -77,6 +77,10 @@ void Pacer::OnMissed(NodeId peer, Instant now) {
   detector_.Missed(peer, now);
 }
 
+void Pacer::SendSoon(NodeId peer, Instant now) {
+  if (Peer* found = Find(peer)) Hurry(*found, now);
+}
+
 void Pacer::TellAll() {
   for (Peer& peer : peers_) peer.is_wanted = true;
 }

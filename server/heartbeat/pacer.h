@@ -65,6 +65,9 @@ class Pacer {
   // Records that another node has not heard `peer` for half its failure timeout.
   void OnMissed(NodeId peer, Instant now);
 
+  // Sends `peer` a heartbeat without waiting for the next interval.
+  void SendSoon(NodeId peer, Instant now);
+
   // Sends every peer a heartbeat at the next interval, so that all learn of this node's new state.
   void TellAll();
 

@@ -32,6 +32,7 @@ kvd_module(server/node
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc
           requests/event_log_admission.cc requests/shard_parts.cc requests/subrequests.cc
+          peers/link_meter.cc replicas/slowness_detector.cc
           scan/atomic_pages.cc scan/read_bounds.cc
           scan/batch_reader.cc scan/read_indexes.cc scan/scan_executor.cc scan/scan_gatherer.cc
           scan/node_confirmer.cc scan/scan_rounds.cc scan/scan_shares.cc scan/shard_confirmer.cc

@@ -25,7 +25,7 @@ auto NewsIn(const Heartbeat& heartbeat) {
       IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
       heartbeat.load.locks.oldest >= std::chrono::seconds(1), heartbeat.load.configured,
       heartbeat.load.damage, heartbeat.load.sentinel, heartbeat.load.standby_revision,
-      heartbeat.data_delay / std::chrono::milliseconds(500));
+      heartbeat.data_delay / std::chrono::milliseconds(500), heartbeat.load.slowness);
 }
 
 Configured AsReported(Configured configured, const Context& context) {
@@ -112,10 +112,12 @@ void Heartbeats::Refresh(Instant now) {
   if (NewsIn(common_) != told || led_changed_at_ == now) peers_->pacer().TellAll();
 }
 
-Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
+Heartbeat Heartbeats::Make(NodeId peer, Instant now) {
   Heartbeat heartbeat = common_;
   heartbeat.heard_ago = peers_->HeardAgo(peer, now);
   heartbeat.lag = replicas_->led().LagOf(peer);
+  heartbeat.speed = slowness_.ReportFor(peer);
+  heartbeat.speed->is_only_slow = leadership_.IsOnlySlow(now);
   return heartbeat;
 }
 
@@ -123,27 +125,27 @@ Load Heartbeats::LoadAt(Instant now) const {
   const topology::Disk& disk = disk_.disk();
   const topology::Topology* stored = context_.topology;
   const std::string_view stall_cause = stalls_.ReportedCause(now);
-  return {
-      .keys = replicas_ ? replicas_->CountKeys() : 0,
-      .disk_bytes = disk_.used_bytes(),
-      .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
-      .disk_stalled = !stall_cause.empty(),
-      .uptime = now - started_at_,
-      .version = ReleaseVersion(),
-      .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
-      .disk_capacity_bytes = disk.capacity_bytes,
-      .disk_full = disk_.headroom().full,
-      .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
-      .damaged = damage_.is_found(),
-      .wall_clock_ahead = clocks_.WallClockLead(),
-      .locks = locks_.Load(),
-      .configured = AsReported(configured_, context_),
-      .damage = damage_.Report(),
-      .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
-      .sentinel = sentinel_,
-      .standby_revision = stored != nullptr ? stored->standbys.revision : 0,
-      .stall_cause = std::string(stall_cause),
-      .incidents = context_.shard.is_first() ? incidents_.Report(now) : std::vector<Incident>{}};
+  return {.keys = replicas_ ? replicas_->CountKeys() : 0,
+          .disk_bytes = disk_.used_bytes(),
+          .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
+          .disk_stalled = !stall_cause.empty(),
+          .uptime = now - started_at_,
+          .version = ReleaseVersion(),
+          .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
+          .disk_capacity_bytes = disk.capacity_bytes,
+          .disk_full = disk_.headroom().full,
+          .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
+          .damaged = damage_.is_found(),
+          .wall_clock_ahead = clocks_.WallClockLead(),
+          .locks = locks_.Load(),
+          .configured = AsReported(configured_, context_),
+          .damage = damage_.Report(),
+          .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
+          .sentinel = sentinel_,
+          .standby_revision = stored != nullptr ? stored->standbys.revision : 0,
+          .stall_cause = std::string(stall_cause),
+          .incidents = context_.shard.is_first() ? incidents_.Report(now) : std::vector<Incident>{},
+          .slowness = slowness_.verdict()};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

@@ -23,6 +23,7 @@
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/slowness_detector.h"
 #include "server/node/replicas/stall_detector.h"
 #include "server/node/watch/recent_events.h"
 
@@ -33,7 +34,8 @@ class Heartbeats {
   Heartbeats(const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
              const StallDetector& stalls, const Leadership& leadership, const Clocks& clocks,
-             const RecentEvents& recent, const LockTable& locks, const Incidents& incidents)
+             const RecentEvents& recent, const LockTable& locks, const Incidents& incidents,
+             SlownessDetector& slowness)
       : context_(context),
         outbox_(outbox),
         peers_(peers),
@@ -45,7 +47,8 @@ class Heartbeats {
         clocks_(clocks),
         recent_(recent),
         locks_(locks),
-        incidents_(incidents) {}
+        incidents_(incidents),
+        slowness_(slowness) {}
 
   // Sends the periodic heartbeats, except to peers that granted a pause. REQUIRES: founded.
   void Send(Instant now);
@@ -70,7 +73,7 @@ class Heartbeats {
   void SendDue(bool is_beat, Instant now);
 
   void Refresh(Instant now);
-  [[nodiscard]] Heartbeat Make(NodeId peer, Instant now) const;
+  [[nodiscard]] Heartbeat Make(NodeId peer, Instant now);
   void AnnounceOwned(NodeId peer, Instant now, Heartbeat& heartbeat);
 
   const Context& context_;
@@ -86,6 +89,7 @@ class Heartbeats {
   const RecentEvents& recent_;
   const LockTable& locks_;
   const Incidents& incidents_;
+  SlownessDetector& slowness_;
   Configured configured_;
   SentinelReport sentinel_;
   ProgressMeter catch_up_;    // Of this node's own lag.

@@ -243,7 +243,11 @@ void Node::Announce(PartitionId partition) {
 }
 
 void Node::OnDurable(GroupId group, uint64_t number, Instant now) {
-  At(now).lifecycle.OnDurable(group, number, now);
+  NodeParts& parts = At(now);
+  if (const LocalReplica* replica = parts.replicas->Get(PartitionOf(group))) {
+    if (const auto since = replica->OldestWrite()) parts.slowness.OnLogWrite(now - *since);
+  }
+  parts.lifecycle.OnDurable(group, number, now);
 }
 
 void Node::OnApplied(const partition::Applied& applied, Instant now) {

@@ -126,6 +126,7 @@ void NodeParts::ForgetPeer(NodeId peer) {
   leadership.ForgetPeer(peer);
   replicas->ForgetPeer(peer);
   routes.ForgetPeer(peer);
+  slowness.ForgetPeer(peer);
 }
 
 void NodeParts::OnHealth(const heartbeat::HealthChange& change, Instant now) {
@@ -178,6 +179,7 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
     if (frame.heartbeat->watched) watches.recent.OnWatchedPeer();
   }
   peers->OnTraffic(peer, frame, now);
+  slowness.OnFrame(peer, frame);
   if (frame.reply_now) outbox.AnswerSoon(peer);
   OnRaftMessages(peer, frame, now);
   membership.OnMembership(peer, envelope, frame.membership);  // Needs the epoch of every frame.
@@ -266,10 +268,12 @@ void NodeParts::OnCheckOrder(NodeId peer, Epoch epoch, const CheckOrder& order) 
 }
 
 void NodeParts::Beat(Instant now) {
-  incidents.OnBeat(peers->TakeBeatDelay(), now);
+  const Duration late = peers->TakeBeatDelay();
+  incidents.OnBeat(late, now);
   leadership.SetRoundTrips(peers->RoundTrips());
   replicas->disk_delay().SetOfPeers(peers->LongestDiskDelay());
   stalls.Examine();
+  slowness.Examine(late);
   leadership.HandOver(now);
   disk.SpareFullDisks();
   heartbeats.Send(now);
@@ -348,6 +352,7 @@ void NodeParts::SettleRollCalls() {
 void NodeParts::OnOwnershipLost(PartitionId partition) {
   transactions.OnOwnershipLost(partition);
   gets.OnOwnershipLost(partition);
+  writes.OnOwnershipLost(partition, admission.limits().request_default);
   if (!stalls.is_applier_stalled()) return;
   // These would wait for the applier until their deadlines, though another node serves. The lock
   // table must keep its intents, because the replica stays.

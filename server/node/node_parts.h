@@ -14,7 +14,8 @@
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
 //                          Heartbeats
 //   keys that expire       Clocks, Expiry
-//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, Damage, Incidents
+//   this node's health     Leadership, DiskSpace, DiskBacklog, StallDetector, SlownessDetector,
+//                          Damage, Incidents
 //   repair                 ReplicaChecks, Verifier, RenewalPlanner
 //
 // The components share one Context, query each other through their public methods, and add the I/O
@@ -61,6 +62,7 @@
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/slowness_detector.h"
 #include "server/node/replicas/stall_detector.h"
 #include "server/node/requests/admin_executor.h"
 #include "server/node/requests/admission.h"
@@ -135,11 +137,12 @@ struct NodeParts {
   PeerIncarnations incarnations{context, effects, outbox};
   DiskBacklog backlog;
   StallDetector stalls;
+  SlownessDetector slowness{context, outbox, peers};
   RoutingTable routes{options.majority_timeout, context, peers, replicas, stalls};
   DiskSpace disk{context, outbox, peers, replicas};
   Damage damage{context.shard, effects, outbox, replicas};
-  Leadership leadership{
-      options.handback, options.replicas, context, peers, replicas, disk, damage, stalls};
+  Leadership leadership{options.handback, options.replicas, context, peers, replicas, disk,
+                        damage,           stalls,           slowness};
   Clocks clocks{context};
   Expiry expiry{context, effects, replicas, clocks};
   ReadBounds bounds{options.recent_changes};
@@ -176,8 +179,8 @@ struct NodeParts {
                          transactions.reader()};
   WatchService watches;
   Incidents incidents;
-  Heartbeats heartbeats{context, outbox,     peers,  replicas,       disk,  damage,
-                        stalls,  leadership, clocks, watches.recent, locks, incidents};
+  Heartbeats heartbeats{context,    outbox, peers,          replicas, disk,      damage,  stalls,
+                        leadership, clocks, watches.recent, locks,    incidents, slowness};
 };
 
 }  // namespace kvd::node

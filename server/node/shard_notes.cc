@@ -27,6 +27,7 @@ struct NoteVisitor {
   void operator()(const MarkChanged& note) const { parts.damage.OnNote(note); }
   void operator()(const MarksStored& note) const { parts.damage.OnNote(note); }
   void operator()(Stall cause) const { parts.stalls.OnStallOfOtherShard(cause); }
+  void operator()(const Slowness& why) const { parts.slowness.OnVerdictOfOtherShard(why); }
   void operator()(CutInUse note) const { parts.cuts.Renew({&note.cut, 1}); }
   void operator()(SnapshotReleased note) const { parts.cuts.Drop({&note.id, 1}); }
   void operator()(const KnownLeaders& known) const { parts.renewal.OnLeaders(known); }

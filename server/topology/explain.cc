@@ -42,8 +42,10 @@ Refusal InUse(const Rejection& rejection, const Topology& now) {
         "name {} is in use by {} at {}; if that node is lost, a new one of its name "
         "replaces it {} s after it fell silent{}",
         card.name, uuid, card.peer_address, kDownAfter / std::chrono::seconds(1),
-        member.maintenance_until != 0 ? ", but until its maintenance ends only at that address"
-                                      : "");
+        member.maintenance_until == 0 ? ""
+                                      : fmt::format(", but from another address only after its "
+                                                    "maintenance: kvctl maintenance {} --end",
+                                                    card.name));
   }();
   return {.reason = Reason::kNameInUse, .message = message, .metadata = {{"expected", uuid}}};
 }

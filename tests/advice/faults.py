@@ -165,6 +165,23 @@ def hang_table_file(lab: Lab) -> None:
     write_megabytes(lab, 16)
 
 
+def slow_down_disk(lab: Lab) -> None:
+    lab.disk.slow_down(SYNC, 0.2)
+    lab.repairs["disk", "n3"] = lab.disk.heal
+    lab.keep_running("kvctl bench --mix update=100 --records 20 --rate 10 --duration 10m --quiet")
+    await_status(lab, "n3 is slow")
+    lab.sh("kvctl wait --ready; kvctl wait --can-stop n3; kvctl wait --can-stop n1")
+
+
+def slow_down_link(lab: Lab) -> None:
+    queue = "PATH=$PATH:/usr/sbin:/sbin tc qdisc {} dev eth0 root"
+    lab.sh(queue.format("add") + " tbf rate 4mbit burst 16k latency 100ms", "n3")
+    lab.repairs["link", "n3"] = partial(lab.sh, queue.format("del"), "n3")
+    lab.keep_running("kvctl bench --mix update=100 --keys uniform --records 200 --value-size 10KiB "
+                     "--rate 100 --duration 10m --quiet")
+    await_status(lab, "n3 is slow")
+
+
 def stop_one_shard(lab: Lab) -> None:
     """Waits until the frames for that shard have filled the links, which looks like a cut."""
     lab.stop_thread("n3", "kvd-shard")
@@ -192,6 +209,10 @@ FAULTS = {
     "wiped-disk": Fault(wipe_disk, "n3 is unreachable.*empty data directory", NOT_START),
     "automatic-removal": Fault(lose_last, "all 3 are up", NOT_START, nodes=4,
                                settings="topology: { remove_after: 10s }"),
+    "slow-disk": Fault(slow_down_disk, "n3 is slow: a write to its log", NOT_START,
+                       prepare=let_tables_hang),
+    "slow-link": Fault(slow_down_link, "n3 is slow: a large message", NOT_START + "|MTU",
+                       is_quick=False),
     "one-way-cut": Fault(cut_one_way, r"n1 cannot reach n3 .*\(no route\)", NOT_START,
                          asked=("n1", "n2", "n3")),
     "killed-node": Fault(kill_last, "n4 is unreachable", "kvd recover", nodes=4,

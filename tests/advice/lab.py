@@ -136,6 +136,13 @@ timeouts: {{ drain_delay: 0s }}
         assert ran.returncode == 0, f"{script}: {ran.returncode}\n{ran.stdout}{ran.stderr}"
         return ran.stdout
 
+    def keep_running(self, command: str) -> None:
+        """Runs a command on the operator's host until the lab ends."""
+        environment = self.environment | {"KVCTL_ENDPOINTS": ",".join(self.endpoints)}
+        self._running[command] = subprocess.Popen(
+            self._on(OPERATOR, f"exec {command}"), env=environment, stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL)
+
     def ask(self, words: str) -> list[Any]:
         """The objects that kvctl prints, whatever its exit code."""
         ran = self.run(f"kvctl -o json {words}")

@@ -24,6 +24,19 @@ def start_or_give_up(lab: Lab, node: str, new_host: str | None, removal: str | N
         lab.start_at_new_address(node)
 
 
+def start_unless_lost(lab: Lab, node: str) -> None:
+    if node not in lab.lost:
+        lab.start(node)
+
+
+def end_maintenance_if_lost(lab: Lab, node: str, new_host: str | None, command: str) -> None:
+    if node not in lab.lost:
+        return
+    if new_host:
+        lab.start_at_new_address(node)
+    lab.sh(command)
+
+
 def start_all(lab: Lab) -> None:
     for node in lab.nodes:
         lab.start(node)
@@ -64,7 +77,9 @@ REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^(?:set one|check cables, firewalls and the) MTU .*between (.*)",
      lambda lab, nodes: mend(lab, "MTU", nodes)),
     (r"^find why (n\d) .* restart it in order", restart_in_order),
-    (r"^start (n\d) within", Lab.start),
+    (r"^start (n\d) within", start_unless_lost),
+    (r"^if (n\d) is lost, (give \1 the address of a new host)?.*: (kvctl maintenance \1 --end)",
+     end_maintenance_if_lost),
     (r"^start (n\d)(?: with systemctl start kvd@\1)? \(.*says why it stopped\)"
      r"(?:, or if it is lost: (give \1 the address of a new host)[^)]*\))?"
      r"(?:, or do without it: (.*))?", start_or_give_up),
@@ -78,14 +93,17 @@ REMEDIES: list[tuple[str, Callable[..., None]]] = [
     (r"^restart (n\d), with kill -9", lambda lab, node: mend(lab, "process", node)),
     (r"^make room on the disk of (n\d)", lambda lab, node: mend(lab, "room", node)),
     (r"^look at the disk of (n\d)", lambda lab, node: mend(lab, "disk", node)),
+    (r"^look at the network link of (n\d)", lambda lab, node: mend(lab, "link", node)),
     (r"^correct the clock of that machine \(NTP\), then restart its node \[(.*)\]", correct_clock),
     (r"^take (\S+) out of --endpoints", lambda lab, address: lab.endpoints.remove(address)),
     (r"(?:stop no node before.*|has lost its data, wait .*): (kvctl wait [^;[]*)", wait),
+    (r"^let (.*) open new connections", lambda lab, nodes: mend(lab, "new connections", nodes)),
+    (r"^test for longer: (kvctl wait [^;[]*)", wait),
     (r"bear the loss of any one: (kvctl replicas 3)", change_replicas),
     (r"^if that is to stay: .* or (kvctl prefer --none)", lambda lab, command: lab.sh(command)),
     (r"^(?:see the finding|bring the missing nodes back|look again in a second|try again in a few"
      r"|kvctl jobs shows how far|mend what it waits for|nothing for n\d: job"
-     r"|n\d restarts with empty data)", lambda lab: None),
+     r"|n\d restarts with empty data|if that fails, run kvctl doctor)", lambda lab: None),
     # On a fast machine, the doctor still sees the load of the import.
     (r"^if the clients stay there", lambda lab: None),
 ]

@@ -159,9 +159,10 @@ class GuidesTest(unittest.TestCase):
 
     def upgrade(self):
         """tests/released/held_upgrade.py does it with two releases."""
-        self.type("ssh root@10.0.0.1 'mkdir old && cp kvd_1.deb old'")
+        for host in (1, 2, 3):
+            self.type(f"ssh root@10.0.0.{host} 'mkdir old && cp kvd_1.deb old'")
         for heading in ("Hold an upgrade open", "Go back", "Finish the upgrade"):
-            self.follow(heading)
+            self.follow(heading, change=("rolling", "rolling n1"))
         for step in (0, 1):  # tests/released/stored_data.py does it with old data.
             self.follow("Upgrade from a release before 0.13.0", step)
         self.type("kvctl wait --ready --timeout 60s")

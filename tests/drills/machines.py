@@ -3,10 +3,12 @@
 import os
 import re
 from pathlib import Path
+from typing import Callable
 from unittest import mock
 
 from harness import BIN, RespCluster
 from harness.manual import on_one_machine
+from harness.rolling import rolling
 from workload import follow
 
 
@@ -35,6 +37,21 @@ class Machines(RespCluster):
                                   PATH=f"{self._installed[node]}:{os.environ['PATH']}",
                                   KVCTL_ENDPOINTS=self.endpoints())
         return printed
+
+    def roll(self, recipe: str, kvctl: Path, before_each: Callable[[], None]) -> None:
+        """Follows a recipe that prepares each host in a loop, and then runs `kvctl rolling`."""
+        ((loop, restart),) = re.findall(
+            r"\Afor host in .*?; do\n(.*)\ndone\nkvctl rolling --start-over -- (.*)$",
+            on_one_machine(recipe).strip(), re.DOTALL)
+        for node in self.nodes:
+            self.follow("\n".join(map(str.strip, loop.splitlines())), node)
+
+        def act(node: str) -> None:
+            before_each()
+            self.follow(restart.replace("{node}", node), node)
+
+        rolled = rolling(kvctl, self.endpoints(), act, "--start-over")
+        assert (rolled.code, sorted(rolled.turns)) == (0, list(self.nodes)), rolled.said
 
     def _defaults(self, node: str) -> Path:
         return self._folder / f"{node}.default"

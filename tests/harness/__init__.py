@@ -9,6 +9,7 @@ These modules are imported by name:
   hosts        hosts in such namespaces, and links between them that are slow or cut
   manual       the commands of the manual's pages
   reference    the Valkey that kvd is compared with
+  rolling      kvctl rolling, with the test as its command
   terminal     a program on a terminal
   debian_root  an empty Debian in a folder
 """

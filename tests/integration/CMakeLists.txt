@@ -49,7 +49,8 @@ target_compile_definitions(integration_test PRIVATE
 add_dependencies(integration_test kvd kvctl kvd_example kvd_cpu_count)
 
 kvd_python_test(grpc_memory memory_test.py PROPERTIES LABELS long)
+kvd_python_test(kvctl.rolling kvctl/rolling_test.py PROPERTIES LABELS long)
 kvd_python_test(kvctl.tunnel kvctl/tunnel_test.py PROPERTIES LABELS long)
-foreach(name atomic bulk busy cache cert events)
+foreach(name atomic bulk busy cache cert events members)
   kvd_python_test(kvctl.${name} kvctl/${name}_test.py)
 endforeach()

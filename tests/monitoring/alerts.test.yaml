@@ -256,6 +256,18 @@ tests:
           - labels: 'ALERTS{alertname="KvdDiskStalled", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
+  - name: a node that stays slow, and not one that recovers
+    interval: 30s
+    input_series:
+      - { series: 'kvd_node_slow{cluster="c", instance="n1"}', values: "0 1x10" }
+      - { series: 'kvd_node_slow{cluster="c", instance="n2"}', values: "0 0 0 0 1 1 1 0x4" }
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdNodeSlow", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+
   - name: damage, and the hour after a node has mended it
     interval: 1m
     input_series:

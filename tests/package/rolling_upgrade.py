@@ -35,8 +35,9 @@ def feature_level(machine: Machine) -> int:
 
 
 def on_each_host(machine: Machine, commands: str, version: str) -> None:
-    for node in ("n1", "n2", "n3"):
-        machine.type(commands.replace("kvd@n1", f"kvd@{node}"))
+    """The operator keeps the new kvctl, whichever package the hosts have."""
+    machine.type("dpkg-deb --extract ./kvd_*.deb /operator")
+    machine.type(commands.replace("kvctl rolling", "/operator/usr/bin/kvctl rolling"))
     check(machine.type("kvctl nodes").count(version) == 3, f"all nodes run {version}")
 
 

@@ -3,7 +3,7 @@
 Of every release kept beside this file: its data, backups and exports open, whole, and a program
 written against its C++ library runs.
 
-With the programs of the last release: an aged cluster of it is upgraded node by node under writes,
+With the programs of the last release: `kvctl rolling` upgrades five aged nodes of it under writes,
 and one node goes back meanwhile; a backup of the upgraded cluster restores into both releases; all
 nodes go back from an upgrade that is held open; a copy that it has begun goes on; its Redis clients
 get the same replies; everything that people and programs see of it is still there. A cluster that
@@ -27,6 +27,7 @@ import stored_data
 import surface
 from copies import check_copies
 from harness import Cluster, await_that
+from harness.rolling import rolling
 from held_upgrade import check_held_upgrade
 from old_cluster import check_old_cluster
 from programs import programs_of
@@ -34,7 +35,7 @@ from redis_port import check_redis_port
 from release import PARTITIONS, all_releases, ask, run
 from writer import Writer
 
-UPGRADED = ("n1", "n2", "n3")
+UPGRADED = ("n1", "n2", "n3", "n4", "n5")
 
 
 def is_healthy(kvctl: Path, endpoints: str) -> bool:
@@ -71,7 +72,7 @@ def age(kvctl: Path, cluster: Cluster) -> None:
 
 
 def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
-    """Node by node, with a change of mind and a lost disk on the way.
+    """With kvctl rolling, and a change of mind, a failed command and a lost disk on the way.
 
     Answers how often the clients have added 1 to the key `both`.
     """
@@ -84,31 +85,48 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
     features.put_braced(old / "kvctl", cluster)
     features.put_expiring(old / "kvctl", cluster)
     kept = features.read_kept(old / "kvctl", cluster.endpoints(), "version", "partition")
-    for node in UPGRADED:
-        features.check_served(new / "kvctl", cluster)
-        cluster.stop(node)
-        cluster.start(node, new / "kvd")
-        await_that(f"whole after the upgrade of {node}", is_whole)
-        if node == "n1":
+
+    def roll(release: Path, *nodes: str, fails_after: int | None = None) -> list[str]:
+        """Returns the nodes whose turn has come. The command fails after `fails_after` restarts."""
+        restarted: list[str] = []
+
+        def restart(node: str) -> int:
+            if len(restarted) == fails_after:
+                return 1
+            features.check_served(new / "kvctl", cluster)
             cluster.stop(node)
-            cluster.start(node, old / "kvd")
-            await_that(f"{node} goes back to the release before", is_whole)
-            cluster.stop(node)
-            cluster.start(node, new / "kvd")
-            await_that(f"{node} is upgraded again", is_whole)
-        if node == "n2":
-            cluster.wipe("n3")
-            cluster.start("n3", old / "kvd")
-            await_that("n3, not upgraded yet, has a new disk", is_whole)
+            cluster.start(node, release / "kvd")
+            restarted.append(node)
+            return 0
+
+        rolled = rolling(new / "kvctl", cluster.endpoints(), restart, *nodes)
+        if rolled.code != (0 if fails_after is None else 1):
+            sys.exit(f"kvctl rolling has ended with {rolled.code}")
+        return rolled.turns
+
+    def check_upgraded(node: str) -> None:
         check_stable(new / "kvctl", cluster.endpoints(node))
         check_both_clients(clients, cluster.endpoints(node))
         found = features.read_kept(new / "kvctl", cluster.endpoints(node), "version", "partition")
         if found != kept:
             sys.exit(f"after the upgrade of {node}: expected {kept}, found {found}")
+
+    roll(new, "n5")
+    check_upgraded("n5")
+    roll(old, "n5")
+    *first, failed = roll(new, fails_after=2)
+    cluster.wipe(failed)
+    cluster.start(failed, old / "kvd")
+    await_that(f"{failed}, not upgraded yet, has a new disk", is_whole)
+    check_upgraded(first[-1])
+    rest = roll(new)
+    if sorted(first + rest) != list(UPGRADED):
+        sys.exit(f"the first run has upgraded {first}, and the second {rest}")
+    check_upgraded(rest[-1])
     ask(new / "kvctl", cluster.endpoints(), "backup", "create", str(backup))
     features.check_served(new / "kvctl", cluster)
     features.check_with_tags(new / "kvctl", cluster)
-    return len(UPGRADED) * len(clients)
+    return 3 * len(clients)  # Once in each check_upgraded().
 
 
 def check_upgrade(old: Path, new: Path, folder: Path) -> None:

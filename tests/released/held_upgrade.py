@@ -24,7 +24,7 @@ def write_while_held(cluster: Machines) -> None:
         cluster.follow(f"kvctl replicas {count} --accept-fewer-replicas --yes --wait", "n1")
 
 
-def drill(cluster: Machines) -> None:
+def drill(cluster: Machines, kvctl: Path) -> None:
     recipes = procedures("deploy/manual/upgrade.md")
     (hold,), (go_back,), (finish,) = (
         recipes[heading] for heading in ("Hold an upgrade open", "Go back", "Finish the upgrade"))
@@ -33,9 +33,8 @@ def drill(cluster: Machines) -> None:
 
     def roll(recipe: str) -> None:
         with workload.running(*map(cluster.resp, cluster.nodes)):
-            for node in cluster.nodes:
-                cluster.follow(recipe, node)
-                workload.await_progress()
+            cluster.roll(recipe, kvctl, workload.await_progress)
+            workload.await_progress()
         workload.check(cluster.resp("n1"))
 
     roll(hold)
@@ -54,7 +53,7 @@ def check_held_upgrade(old: Path, new: Path, folder: Path) -> None:
                        "storage: { write_buffer: 1MiB }")
     try:
         cluster.start_all(old / "kvd")
-        drill(cluster)
+        drill(cluster, new / "kvctl")
     except (SystemExit, AssertionError):
         cluster.show_logs()
         raise

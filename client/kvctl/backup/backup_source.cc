@@ -48,9 +48,10 @@ void BackupSource::Begin(uint32_t partition, Index known) {
 }
 
 // The pages of all streams share one connection.
-Duration BackupSource::CallTimeout() const {
-  const Duration timeout = kBackupPageTimeout * streams_;
-  return std::min(session_.TimeLeft().value_or(timeout), timeout);
+RetryPolicy BackupSource::Policy() const {
+  return {.call_timeout = kBackupPageTimeout * streams_,
+          .pause = kBackupTick,
+          .give_up_after = kMaxOutage};
 }
 
 uint32_t BackupSource::PageBytes() const {
@@ -64,7 +65,7 @@ client::PartitionReader BackupSource::NewReader(Start start) const {
           {.prefix = run_.head().series.prefix,
            .known = start.known,
            .max_bytes = PageBytes(),
-           .timeout = CallTimeout(),
+           .timeout = CallTimeout(session_, Policy()),
            .stop = stop_,
            .cut = cut_ ? cut_->token(start.partition) : "",
            .accepts_parts = true}};
@@ -124,25 +125,31 @@ Status BackupSource::OnLost(const client::Error& error) {
   return run_.GiveUp(BackupFailure(lost));
 }
 
-Status BackupSource::OnError(const client::Error& error, bool is_first) {
-  KVD_RETURN_IF_ERROR(CheckNotStopped());
-  const bool is_lost = client::IsSnapshotLost(error);
-  const auto give_up = [&] {
-    // These reasons keep a cluster from holding one state, but not from being read.
-    const bool lacks_only_cut =
-        !reader_ && (error.reason == Reason::kNodeTooOld || error.reason == Reason::kDiskFull ||
-                     error.reason == Reason::kOverloaded);
-    return run_.GiveUp(
-        WithSuffix(BulkFailure(session_, error), lacks_only_cut ? kNoCutAdvice : ""));
+Retrier BackupSource::NewRetrier() {
+  const auto on_error = [this, is_first = true](const client::Error& error) mutable {
+    if (!std::exchange(is_first, false) || stop_.stop_requested()) return Ok();
+    const std::string what = reader_ ? fmt::format("partition {}", current_.partition) : "a cut";
+    run_.Note(fmt::format("waiting for {}: {}", what, error.message));
+    return Ok();
   };
-  if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge)) return give_up();
-  SleepUntil(steady_clock::now() + kBackupTick);
-  if (is_lost) return OnLost(error);
-  if (ShouldGiveUp(steady_clock::now() - asked_at_ > kMaxOutage)) return give_up();
-  if (!is_first) return OkStatus();
-  const std::string what = reader_ ? fmt::format("partition {}", current_.partition) : "a cut";
-  run_.Note(fmt::format("waiting for {}: {}", what, error.message));
-  return OkStatus();
+  const auto on_wait = [this](std::string_view /*cause*/, Duration /*waited*/) {
+    run_.ShowProgress();
+    return FromLocal(CheckNotStopped());
+  };
+  return {session_, Policy(), {.on_error = on_error, .on_wait = on_wait}};
+}
+
+Status BackupSource::OnFailure(const client::Error& error) {
+  KVD_RETURN_IF_ERROR(CheckNotStopped());
+  if (client::IsSnapshotLost(error)) {
+    SleepUntil(steady_clock::now() + kBackupTick);
+    return OnLost(error);
+  }
+  // These reasons keep a cluster from holding one state, but not from being read.
+  const bool lacks_only_cut =
+      !reader_ && (error.reason == Reason::kNodeTooOld || error.reason == Reason::kDiskFull ||
+                   error.reason == Reason::kOverloaded);
+  return run_.GiveUp(WithSuffix(BulkFailure(session_, error), lacks_only_cut ? kNoCutAdvice : ""));
 }
 
 template <typename Answer, typename Read>
@@ -150,12 +157,15 @@ StatusOr<Answer> BackupSource::Fetch(const Read& read) {
   AwaitTurn(std::min(next_page_at_, steady_clock::now() + kMaxSnapshotIdle));
   KVD_RETURN_IF_ERROR(CheckTimeLeft(session_));
   asked_at_ = steady_clock::now();
-  for (bool is_first = true;; is_first = false) {
-    KVD_RETURN_IF_ERROR(CheckNotStopped());
-    client::Result<Answer> answer = read();
-    if (answer.ok()) return *std::move(answer);
-    KVD_RETURN_IF_ERROR(OnError(answer.error(), is_first));
-  }
+  KVD_RETURN_IF_ERROR(CheckNotStopped());
+  client::Error last_error;
+  Result<Answer> answer = NewRetrier().Run([&] {
+    client::Result<Answer> got = read();
+    if (!got.ok()) last_error = got.error();
+    return got;
+  });
+  if (!answer.ok()) return OnFailure(last_error);
+  return *std::move(answer);
 }
 
 StatusOr<client::PartitionState> BackupSource::StateOf(uint32_t partition) {
@@ -185,7 +195,7 @@ Status BackupSource::ReadParts(const client::PartitionEntry& entry, const backup
                              {.index = index_,
                               .cut = cut_ ? cut_->token(current_.partition) : "",
                               .max_bytes = PageBytes(),
-                              .timeout = CallTimeout()});
+                              .timeout = CallTimeout(session_, Policy())});
   const auto read = [&] { return reader.NextPage(); };
   while (true) {
     KVD_ASSIGN_OR_RETURN(client::PartsPage page, Fetch<client::PartsPage>(read));

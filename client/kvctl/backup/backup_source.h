@@ -15,6 +15,7 @@
 
 #include "client/backup/copy.h"
 #include "client/kvctl/backup/backup_run.h"
+#include "client/kvctl/cli/retrier.h"
 #include "client/partition_reader.h"
 
 namespace kvd::kvctl {
@@ -50,8 +51,11 @@ class BackupSource final : public backup::Source {
   template <typename Answer, typename Read>
   [[nodiscard]] StatusOr<Answer> Fetch(const Read& read);
 
-  // Returns OK if the page is to be requested again.
-  [[nodiscard]] Status OnError(const client::Error& error, bool is_first);
+  [[nodiscard]] RetryPolicy Policy() const;
+  [[nodiscard]] Retrier NewRetrier();
+
+  // Returns the status of a read that is not repeated after `error`.
+  [[nodiscard]] Status OnFailure(const client::Error& error);
 
   [[nodiscard]] client::Result<BackupRun::SharedCut> JoinCut();
   [[nodiscard]] Page ReadPage();
@@ -61,7 +65,6 @@ class BackupSource final : public backup::Source {
   [[nodiscard]] Status OnLost(const client::Error& error);
   [[nodiscard]] bool ShouldGiveUp(bool is_hopeless) const;
   [[nodiscard]] Status CheckNotStopped() const;
-  [[nodiscard]] Duration CallTimeout() const;
   void Count(const client::PartitionPage& page);
   void AwaitTurn(Time turn);
   void SleepUntil(Time end);

@@ -82,6 +82,7 @@ ordered_json JsonOf(const Outcomes& outcomes, Duration elapsed) {
   ordered_json object;
   object["answered"] = outcomes.answered();
   object["per_second"] = std::round(Rate(outcomes.in_time, elapsed) * 10) / 10;
+  object["p90_ms"] = Latency(outcomes, outcomes.latencies.Quantile(0.9));  // Not in the table.
   for (const Quantile& quantile : kQuantiles) {
     object[quantile.field] = Latency(outcomes, outcomes.latencies.Quantile(quantile.share));
   }

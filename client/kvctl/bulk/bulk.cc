@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "client/kvctl/jobs/follow.h"
@@ -15,19 +14,20 @@
 namespace kvd::kvctl {
 namespace {
 
-constexpr Duration kBulkTimeout = std::chrono::seconds(30);
-constexpr Duration kPageTimeout = std::chrono::seconds(5);
 constexpr Duration kBulkInterval = std::chrono::milliseconds(100);
 
 }  // namespace
 
 std::optional<Duration> BulkTimeout(const Session& session) {
-  return session.settings().timeout_given ? session.TimeLeft() : kBulkTimeout;
+  return session.settings().timeout_given ? session.TimeLeft() : kBulkPolicy.give_up_after;
 }
 
-bool IsWorthRetrying(const Session& session, const client::Error& error, Duration waited) {
-  if (!IsTransient(error) || error.reason == Reason::kKeyTooLarge) return false;
-  return session.settings().timeout_given ? !session.IsOutOfTime() : waited < kBulkTimeout;
+Retrier BulkRetrier(const Session& session) {
+  return {session, kBulkPolicy, {.describe = std::bind_front(BulkFailure, std::cref(session))}};
+}
+
+bool WaitsForFirstPage(const Session& session, const client::Error& error) {
+  return session.settings().timeout_given && error.kind != client::ErrorKind::kUnreachable;
 }
 
 UnixMillis WallClockNow() {
@@ -85,17 +85,7 @@ void NoteIfPattern(Session& session, const client::KeyRange& range) {
 }
 
 Duration PageTimeout(const Session& session) {
-  return std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
-}
-
-client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
-                                                          const PageSource& next_page) {
-  const Stopwatch waited;
-  while (true) {
-    auto page = next_page();
-    if (page.ok() || !IsWorthRetrying(session, page.error(), waited.Elapsed())) return page;
-    std::this_thread::sleep_for(kBulkInterval);
-  }
+  return CallTimeout(session, kBulkPolicy);
 }
 
 Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
@@ -108,12 +98,12 @@ Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
   BulkProgress progress(session, title);
   uint64_t keys = 0;
   while (true) {
-    const auto page = AwaitPage(session, [&] { return walk->NextPage(); });
-    if (!page.ok()) return BulkFailure(session, page.error());
-    if (!*page) return Ok();
+    KVD_ASSIGN_OR_RETURN(const auto page,
+                         BulkRetrier(session).Run([&] { return walk->NextPage(); }));
+    if (!page) return Ok();
     if (session.IsOutOfTime()) return NotDoneInTime();
-    KVD_RETURN_IF_ERROR(visit(**page, *walk));
-    keys += (*page)->count;
+    KVD_RETURN_IF_ERROR(visit(*page, *walk));
+    keys += page->count;
     progress.Show(keys, walk->partitions_done(), walk->partitions() > 1 ? walk->partitions() : 0);
   }
 }

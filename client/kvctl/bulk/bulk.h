@@ -15,6 +15,7 @@
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/live_line.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/retrier.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/progress.h"
 #include "client/scan.h"
@@ -25,9 +26,17 @@ namespace kvd::kvctl {
 // otherwise long enough for several failovers.
 [[nodiscard]] std::optional<Duration> BulkTimeout(const Session& session);
 
-// Whether a read that has failed for `waited` should be repeated, to outlast a failover.
-[[nodiscard]] bool IsWorthRetrying(const Session& session, const client::Error& error,
-                                   Duration waited);
+// The reads of a command on many keys outlast a failover, but not a long outage. Each call is
+// short, so that another node is tried soon.
+inline constexpr RetryPolicy kBulkPolicy{.call_timeout = std::chrono::seconds(5),
+                                         .pause = std::chrono::milliseconds(100),
+                                         .give_up_after = std::chrono::seconds(30)};
+
+// Retries by kBulkPolicy, and fails with BulkFailure().
+[[nodiscard]] Retrier BulkRetrier(const Session& session);
+
+// Whether a command waits if its first page fails with `error`. Only --timeout makes it wait.
+[[nodiscard]] bool WaitsForFirstPage(const Session& session, const client::Error& error);
 
 [[nodiscard]] UnixMillis WallClockNow();
 
@@ -72,13 +81,8 @@ class BulkProgress {
 // Prints a hint if the prefix ends in *, like a glob. Call this when a scan has found no key.
 void NoteIfPattern(Session& session, const client::KeyRange& range);
 
-// The timeout of one request of a long scan. It is short, so that another node is tried soon.
+// The timeout of one request of a long scan.
 [[nodiscard]] Duration PageTimeout(const Session& session);
-
-// Calls `next_page` until it succeeds, or until its error is no longer worth retrying.
-using PageSource = std::function<client::Result<std::optional<client::ScanPage>>()>;
-client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
-                                                          const PageSource& next_page);
 
 // Handles one page of WalkRange(); a failure ends the scan. `walk` is already past the page.
 using PageVisitor =

@@ -226,10 +226,11 @@ void BulkWriter::EnqueueUnsent() {
   Enqueue(std::exchange(unsent_, {}));
 }
 
-// Empties the queue, takes the answers that have come, and waits for more until `holds`. A patient
-// writer that has stopped leaves its requests behind, because they may take as long as the outage.
+// Empties the queue, takes the answers that have come, and waits for more until `holds`. A writer
+// with an OutageHandler that has stopped leaves its requests behind, because they may take as long
+// as the outage.
 Result<> BulkWriter::RunUntil(absl::FunctionRef<bool()> holds) {
-  while (!pending_.empty() && (!is_stopped_ || policy_.patience == nullptr)) {
+  while (!pending_.empty() && (!is_stopped_ || policy_.outages == nullptr)) {
     const bool is_done = queue_.empty() && holds();
     if (!queue_.empty() && in_flight_.size() < (has_outage_ ? 1 : kMaxRequestsInFlight)) {
       SendNext();
@@ -250,7 +251,7 @@ void BulkWriter::SendNext() {
   Request request = std::move(queue_.front());
   queue_.pop_front();
   has_outage_ = false;
-  const bool is_late = policy_.patience == nullptr && session_.IsOutOfTime();
+  const bool is_late = policy_.outages == nullptr && session_.IsOutOfTime();
   if (!is_stopped_ && !is_late) StopUnless(Send(request));
   if (request.answer.valid()) return in_flight_.push_back(std::move(request));
   const client::Error not_sent{.kind = client::ErrorKind::kTimedOut, .message = "not sent"};
@@ -264,8 +265,8 @@ Result<> BulkWriter::Send(Request& request) {
     return Ok();
   }
   std::optional<Duration> timeout = BulkTimeout(session_);
-  if (policy_.patience != nullptr) {
-    KVD_ASSIGN_OR_RETURN(timeout, policy_.patience->AwaitTurn());
+  if (policy_.outages != nullptr) {
+    KVD_ASSIGN_OR_RETURN(timeout, policy_.outages->AwaitTurn());
   }
   KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
   std::promise<Answer> promise;
@@ -303,8 +304,8 @@ void BulkWriter::AwaitOldest() {
     Request request = std::move(in_flight_.front());
     in_flight_.pop_front();
     Settle(std::move(request));
-  } else if (policy_.patience != nullptr) {
-    StopUnless(policy_.patience->OnWait(in_flight_.front().age.Elapsed()));
+  } else if (policy_.outages != nullptr) {
+    StopUnless(policy_.outages->OnWait(in_flight_.front().age.Elapsed()));
   }
 }
 
@@ -332,8 +333,8 @@ void BulkWriter::Settle(Request request) {
   // A batch that may yet be applied stays whole, because only its own id keeps it from coming late.
   request.id = client::IdForRetry(error, request.id);
   if (is_batch && !is_stopped_ && !request.id && MaySucceedKeyByKey(error)) return split();
-  if (policy_.patience != nullptr) {
-    policy_.patience->OnError(error, request.writes.front()->record.key);
+  if (policy_.outages != nullptr) {
+    policy_.outages->OnError(error, request.writes.front()->record.key);
     has_outage_ = true;
     return queue_.push_front(std::move(request));
   }

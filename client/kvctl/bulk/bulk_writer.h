@@ -37,11 +37,12 @@ namespace kvd::kvctl {
 
 // Lets a writer wait through outages. A write of unknown outcome is then repeated under its request
 // id until the outcome is known, so that it cannot be applied after a later write of its key.
-class Patience {
+class OutageHandler {
  public:
-  virtual ~Patience() = default;
+  virtual ~OutageHandler() = default;
 
-  // Comes before each request, and returns its timeout. Pauses or fails if there were errors.
+  // Comes before each request, and returns its timeout. After errors it asks a Retrier, which
+  // pauses or fails.
   virtual Result<Duration> AwaitTurn() = 0;
 
   // Comes several times a second while a request has no answer.
@@ -56,7 +57,7 @@ class BulkWriter {
     bool keeps_others = false;
     bool skips_too_large = false;  // Such a key fails only AwaitAll().
     UndoRecorder* recorder = nullptr;
-    Patience* patience = nullptr;
+    OutageHandler* outages = nullptr;
     uint64_t first_line = 0;
   };
 

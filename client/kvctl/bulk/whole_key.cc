@@ -10,7 +10,6 @@
 
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/jobs/follow.h"
 #include "client/partition_reader.h"
 #include "common/bytes.h"
 #include "common/hash.h"
@@ -18,11 +17,9 @@
 namespace kvd::kvctl {
 namespace {
 
-constexpr Duration kPartsPageTimeout = std::chrono::seconds(5);
-constexpr Duration kPartsRetryPause = std::chrono::milliseconds(100);
-
-// A call that --timeout cuts short would look like an outage.
-constexpr Duration kLeastPartsPageTimeout = std::chrono::milliseconds(500);
+// Only the timeouts count. The caller's Retrier has the rest of the policy.
+constexpr RetryPolicy kPartsCalls{.call_timeout = std::chrono::seconds(5),
+                                  .min_call_timeout = std::chrono::milliseconds(500)};
 
 // Further lost snapshots of one key count as errors.
 constexpr uint32_t kMostRestartsOfKey = 50;
@@ -42,20 +39,16 @@ client::KeyRoot StateOfAnswer(client::GetAnswer answer) {
 
 }  // namespace
 
-Duration WholeKeyReader::CallTimeout() const {
-  return std::clamp(session_.TimeLeft().value_or(kPartsPageTimeout), kLeastPartsPageTimeout,
-                    kPartsPageTimeout);
-}
-
-Result<> WholeKeyReader::Pause(std::string_view key, client::Error error, Duration waited) const {
+Result<> WholeKeyReader::Pause(std::string_view key, client::Error error) {
   error.message = fmt::format("key {}: {}", ShowKey(key), error.message);
-  return on_error_(error, waited);
+  return retrier_.PauseAfter(error);
 }
 
 client::PartsReader WholeKeyReader::NewReader(const Request& request) const {
-  return {session_.cluster(),
-          request.first,
-          {.since = request.second, .cut = snapshot_, .timeout = CallTimeout()}};
+  return {
+      session_.cluster(),
+      request.first,
+      {.since = request.second, .cut = snapshot_, .timeout = CallTimeout(session_, kPartsCalls)}};
 }
 
 WholeKeyReader::Begun WholeKeyReader::Begin(client::PartsReader reader) {
@@ -83,12 +76,12 @@ Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version sin
   auto ahead = prefetched_.extract(request);
   auto [reader, page] = ahead ? std::move(ahead.mapped()) : Begin(NewReader(request));
   uint32_t restarts = 0;
-  for (Stopwatch waited;; page = reader.NextPage()) {
+  for (retrier_.Reset();; page = reader.NextPage()) {
     if (page.ok()) {
       KVD_RETURN_IF_ERROR(tick_());
       KVD_ASSIGN_OR_RETURN(const bool reads_on, visit(*page));
       if (!reads_on || page->is_last) return std::move(page->root);
-      waited = {};
+      retrier_.Reset();
       continue;
     }
     client::Error error = page.error();
@@ -98,7 +91,7 @@ Result<client::KeyRoot> WholeKeyReader::Read(const std::string& key, Version sin
       reader = NewReader(request);
       if (++restarts <= kMostRestartsOfKey) continue;
     }
-    KVD_RETURN_IF_ERROR(Pause(key, std::move(error), waited.Elapsed()));
+    KVD_RETURN_IF_ERROR(Pause(key, std::move(error)));
   }
 }
 
@@ -121,9 +114,9 @@ Result<> WholeKeyReader::ReadRoots(const std::vector<std::string_view>& keys,
                                    const RootVisitor& visit) {
   KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
   std::deque<std::future<client::Result<client::GetAnswer>>> in_flight;
-  Stopwatch waited;
+  retrier_.Reset();
   for (size_t next = 0; next < keys.size();) {
-    const client::ReadOptions options{.timeout = CallTimeout()};
+    const client::ReadOptions options{.timeout = CallTimeout(session_, kPartsCalls)};
     // Reads that are sent together share messages.
     const size_t wanted = in_flight.empty() ? std::min(MaxReadsInFlight(), keys.size() - next) : 0;
     while (in_flight.size() < wanted) {
@@ -134,14 +127,14 @@ Result<> WholeKeyReader::ReadRoots(const std::vector<std::string_view>& keys,
     if (!answer.ok() && answer.error().reason != Reason::kKeyTooLarge) {
       in_flight.clear();
       answered_ = 0;
-      KVD_RETURN_IF_ERROR(Pause(keys[next], answer.error(), waited.Elapsed()));
+      KVD_RETURN_IF_ERROR(Pause(keys[next], answer.error()));
       continue;
     }
     client::KeyRoot state = answer.ok() ? StateOfAnswer(*std::move(answer)) : client::KeyRoot{};
     ++answered_;
     largest_value_bytes_ = std::max(largest_value_bytes_, state.value.size());
     KVD_RETURN_IF_ERROR(visit(next++, std::move(state)));
-    waited = {};
+    retrier_.Reset();
   }
   return Ok();
 }
@@ -160,12 +153,8 @@ client::KeyRoot StateOf(const client::ScanEntry& entry) {
 }
 
 WholeKeyReader BulkKeyReader(Session& session) {
-  const auto on_error = [&session](const client::Error& error, Duration waited) -> Result<> {
-    if (!IsWorthRetrying(session, error, waited)) return BulkFailure(session, error);
-    Rest(session, kPartsRetryPause);
-    return Ok();
-  };
-  return {session, on_error, [&session] { return session.IsOutOfTime() ? NotDoneInTime() : Ok(); }};
+  const auto tick = [&session] { return session.IsOutOfTime() ? NotDoneInTime() : Ok(); };
+  return {session, BulkRetrier(session), tick};
 }
 
 std::optional<client::ScanEntry> EntryOfRoot(const std::string& key, client::KeyRoot root) {

@@ -15,6 +15,7 @@
 
 #include "client/answers.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/retrier.h"
 #include "client/kvctl/cli/session.h"
 #include "client/parts.h"
 #include "common/clock.h"
@@ -24,18 +25,16 @@ namespace kvd::kvctl {
 
 class WholeKeyReader {
  public:
-  // Pauses before another attempt, or fails. `waited`: the time since the last page.
-  using OnError = std::function<Result<>(const client::Error& error, Duration waited)>;
-
   // Returns whether to read on.
   using Visitor = std::function<Result<bool>(client::PartsPage& page)>;
 
   // Gets the position of a key, and its root. The parts of a collection are not counted: it has 1.
   using RootVisitor = std::function<Result<>(size_t position, client::KeyRoot root)>;
 
-  // `tick` is called for each page, and may end the read.
-  WholeKeyReader(Session& session, OnError on_error, std::function<Result<>()> tick)
-      : session_(session), on_error_(std::move(on_error)), tick_(std::move(tick)) {}
+  // `retrier` decides about errors, and begins a new wait after each page. `tick` is called for
+  // each page, and may end the read.
+  WholeKeyReader(Session& session, Retrier retrier, std::function<Result<>()> tick)
+      : session_(session), retrier_(std::move(retrier)), tick_(std::move(tick)) {}
 
   static constexpr size_t kKeysAtOnce = 16;
 
@@ -68,14 +67,13 @@ class WholeKeyReader {
     client::Result<client::PartsPage> page;
   };
 
-  [[nodiscard]] Duration CallTimeout() const;
   [[nodiscard]] size_t MaxReadsInFlight() const;
-  Result<> Pause(std::string_view key, client::Error error, Duration waited) const;
+  Result<> Pause(std::string_view key, client::Error error);
   [[nodiscard]] client::PartsReader NewReader(const Request& request) const;
   static Begun Begin(client::PartsReader reader);
 
   Session& session_;
-  const OnError on_error_;
+  Retrier retrier_;
   const std::function<Result<>()> tick_;
   std::string snapshot_;
   std::map<Request, Begun> prefetched_;
@@ -83,7 +81,7 @@ class WholeKeyReader {
   size_t largest_value_bytes_ = 1;
 };
 
-// A reader that is as patient as the other steps of a command on many keys (bulk.h).
+// A reader that retries like the other steps of a command on many keys (bulk.h).
 [[nodiscard]] WholeKeyReader BulkKeyReader(Session& session);
 
 // It has a value only if the scan has read values.

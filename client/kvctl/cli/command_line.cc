@@ -158,10 +158,11 @@ class Parser {
     return *std::ranges::find(global_, "key", &OptionSpec::name);
   }
 
-  // `wait --ready` and `wait --job` watch no key, so their --key is the private key.
+  // `wait --ready`, `--can-stop` and `--job` watch no key, so their --key is the private key.
   void SettleKeyOfWait() {
     const auto watched = line_.options.find(kWatchedKey);
-    if (watched == line_.options.end() || (!line_.Has("ready") && !line_.Has("job"))) return;
+    if (watched == line_.options.end()) return;
+    if (!line_.Has("ready") && !line_.Has("can-stop") && !line_.Has("job")) return;
     line_.options["key"] = std::move(watched->second);
     line_.options.erase(watched);
   }

@@ -41,7 +41,7 @@ struct CommandLine {
 // say what is wrong and what was probably meant.
 //
 // In a command that has a --key of its own, --key still names the private key if it stands before
-// the command or directly after --cert FILE, and in `wait --ready` and `wait --job`.
+// the command or directly after --cert FILE, and in `wait --ready`, `--can-stop` and `--job`.
 Result<CommandLine> ParseCommandLine(const std::vector<std::string>& words);
 
 // As ParseCommandLine(), for an item of a batch. An item has no global options.

@@ -9,6 +9,7 @@
 
 #include "client/files/file.h"
 #include "client/kvctl/term/console.h"
+#include "common/hash.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -61,6 +62,15 @@ std::string ContextsFile(const Variables& environment) {
 std::string HistoryFile(const Variables& environment) {
   const std::string folder = environment("XDG_STATE_HOME").value_or("");
   return FileAt(environment, folder.starts_with('/') ? folder : "", ".local/state", "history");
+}
+
+std::string MembersFileOfContext(const std::string& contexts_file, const std::string& history_file,
+                                 std::string_view name) {
+  if (history_file.empty()) return "";
+  // A name may have any characters, and several files of contexts may share the folder.
+  const uint64_t hash = Hash64(fmt::format("{}\n{}", contexts_file, name));
+  return std::filesystem::path(history_file).parent_path() /
+         fmt::format("members-{:016x}.json", hash);
 }
 
 StatusOr<Contexts> LoadContexts(const std::string& file) {

@@ -32,6 +32,12 @@ using Variables = std::function<std::optional<std::string>(std::string_view name
 [[nodiscard]] std::string ContextsFile(const Variables& environment);
 [[nodiscard]] std::string HistoryFile(const Variables& environment);
 
+// The path of the MembersFile of a context. It is in the folder for state, so that the file of the
+// contexts may be read-only or edited by hand. Empty if no home folder is set.
+[[nodiscard]] std::string MembersFileOfContext(const std::string& contexts_file,
+                                               const std::string& history_file,
+                                               std::string_view name);
+
 // Reads the saved contexts; a missing file means none. Errors name the file and say what to do.
 [[nodiscard]] StatusOr<Contexts> LoadContexts(const std::string& file);
 

@@ -1,4 +1,4 @@
-// kvctl's exit codes: a contract with scripts.
+// kvctl's exit codes, which are a contract with scripts, and which errors are worth a retry.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -37,7 +37,12 @@ struct ExitCodeMeaning {
 
 [[nodiscard]] ExitCode ExitCodeOf(const client::Error& error);
 
-// Whether the error may go away by itself, so that a retry makes sense.
+// Whether the error is one of an outage or an overload, which ends by itself. Nothing was applied.
 [[nodiscard]] bool IsTransient(const client::Error& error);
+
+// Whether the same request would fail again until somebody changes it, the rules, the release or
+// the cluster. Errors such as damaged data or an unknown outcome are neither transient nor
+// permanent. Only commands that run unattended repeat them.
+[[nodiscard]] bool IsPermanent(const client::Error& error);
 
 }  // namespace kvd::kvctl

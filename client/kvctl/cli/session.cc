@@ -91,6 +91,30 @@ void Session::Widen(const client::ClusterStatus& status) {
   client::Options options = access_;
   options.learned = std::move(learned);
   Reopen(std::move(options));
+  if (!settings_.members) return;
+  if (const Status saved = settings_.members->Save(status); !saved.ok()) ForgetMembersFile(saved);
+}
+
+void Session::RefreshMembers(bool always) {
+  constexpr Duration kLimit = std::chrono::seconds(1);
+  if (!settings_.members || client_ == nullptr || IsOutOfTime()) return;
+  if (!always && !settings_.members->IsDue()) return;
+  // Otherwise every command of a user with a read-only home folder would ask in vain.
+  Status saved = settings_.members->CheckWritable();
+  if (saved.ok()) {
+    const auto status =
+        client_->GetStatus({.timeout = std::min(TimeLeft().value_or(kLimit), kLimit)});
+    if (status.ok()) saved = settings_.members->Save(*status);
+  }
+  if (!saved.ok()) ForgetMembersFile(saved);
+}
+
+void Session::ForgetMembersFile(const Status& why) {
+  if (settings_.members && (settings_.is_members_file_named || settings_.verbose)) {
+    Warn("LOCAL_FILE", fmt::format("the cluster's members are not saved in {}: {}",
+                                   settings_.members->path(), Message(why)));
+  }
+  settings_.members.reset();
 }
 
 void Session::Pin(const Uuid& id) {
@@ -128,6 +152,7 @@ client::Options Session::AccessTo(const std::string& address, const std::optiona
   client::Options options = settings_.client;
   options.endpoints = {address};
   options.cluster_id = id;
+  options.learned.reset();
   return options;
 }
 
@@ -186,6 +211,15 @@ std::string Session::AdviceFor(const Failure& failure) const {
   if (shell_ != nullptr && HasReason(failure, Reason::kWrongCluster)) {
     return std::string(kShellStays);
   }
+  // The file has tied the command to one cluster id, and the endpoints may now lead to a new one.
+  const bool is_unreachable = failure.reason == "UNREACHABLE" && settings_.client.cluster_id;
+  if ((is_unreachable || HasReason(failure, Reason::kWrongCluster)) && settings_.members &&
+      settings_.client.learned) {
+    return fmt::format(
+        "{}. If the cluster was recovered or founded anew, check the saved endpoints, and delete "
+        "{}, which has its former members",
+        is_unreachable ? ". Start the nodes that are down" : "", settings_.members->path());
+  }
   if (!settings_.tls_context.empty() && failure.metadata.contains(client::kNoTls)) {
     return fmt::format(
         ". The context {0} has such files; if its cluster has no TLS, run kvctl context rm {0}, "
@@ -227,6 +261,7 @@ void Session::Warn(std::string_view reason, std::string_view message) {
 }
 
 void Session::Trace(std::string_view operation, const client::Served& served) {
+  if (settings_.members) settings_.members->Observe(served, access_.endpoints.front());
   if (!settings_.verbose) return;
   console_.WriteErr(
       Visible(fmt::format("kvctl: {} at {} in {}: partition {}, owner {}, {}", operation,

@@ -113,8 +113,12 @@ class Session {
 
   // Adds the nodes in `status` to the endpoints of cluster(), because the current endpoint may
   // stop. Such an address is used only while it leads to the same cluster. Like Pin(), it may
-  // replace cluster(), so references to the old one end.
+  // replace cluster(), so references to the old one end. Also saves them in Settings::members.
   void Widen(const client::ClusterStatus& status);
+
+  // Asks for the cluster's members and saves them in Settings::members, if that file is due or if
+  // `always` is set. Does nothing before Connect(). Errors do not change the command's result.
+  void RefreshMembers(bool always);
 
   // Keeps cluster(), access() and the pipelines that are opened later in the cluster `id`. If the
   // endpoints lead only to others, calls fail with WRONG_CLUSTER. Sends nothing, and may be called
@@ -185,11 +189,13 @@ class Session {
   // Prints a warning on standard error, also with --quiet or -o json.
   void Warn(std::string_view reason, std::string_view message);
 
-  // With --verbose, prints the endpoint, latency, partition and owner of an operation.
+  // With --verbose, prints the endpoint, latency, partition and owner of an operation. Also notes
+  // whether they suggest that the members have changed.
   void Trace(std::string_view operation, const client::Served& served);
 
  private:
   void Reopen(client::Options options);
+  void ForgetMembersFile(const Status& why);
   [[nodiscard]] std::string AdviceFor(const Failure& failure) const;
 
   Settings settings_;

@@ -101,6 +101,7 @@ class SettingsMaker {
     TakeClusterFile();
     TakeEndpoints();
     TakeTls();
+    TakeMembers();
     const bool is_named = Find("endpoints") || Find("cluster-file");
     if (!is_named) settings_.unread_cluster_file = ClusterFileOfKvd(around_.environment);
     settings_.knows_of_cluster = is_named || !context_.empty() || settings_.client.tls ||
@@ -148,6 +149,7 @@ class SettingsMaker {
     const auto it = contexts->saved.find(name);
     if (it != contexts->saved.end()) {
       context_ = it->second;
+      context_name_ = name;
       if (context_.contains("cacert") || context_.contains("cert")) settings_.tls_context = name;
     } else if (named) {
       Fail(fmt::format("{}: there is no context {}; kvctl context list shows them", named->source,
@@ -254,9 +256,28 @@ class SettingsMaker {
     }
   }
 
+  // Endpoints on the command line mean those nodes and no others. REQUIRES: TakeTls() has run.
+  void TakeMembers() {
+    if (failure_ || line_.Has("endpoints") || line_.Has("cluster-file")) return;
+    const std::string named = around_.environment("KVCTL_MEMBERS_FILE").value_or("");
+    settings_.is_members_file_named = context_.empty() && !named.empty();
+    std::string path;
+    if (settings_.is_members_file_named) {
+      auto resolved = machine::ResolveUserPath(named, settings_.home);
+      if (!resolved.ok()) return Fail("KVCTL_MEMBERS_FILE: " + Message(resolved.status()));
+      path = *std::move(resolved);
+    } else if (!context_.empty()) {
+      path = MembersFileOfContext(settings_.contexts_file, settings_.history_file, context_name_);
+    }
+    if (path.empty()) return;
+    settings_.members.emplace(path, settings_.client.endpoints);
+    settings_.client = WithKnownMembers(std::move(settings_.client), settings_.members->known());
+  }
+
   const CommandLine& line_;
   const Surroundings& around_;
   Contexts::Options context_;
+  std::string context_name_;
   bool is_context_named_ = false;
   Settings settings_;
   std::optional<Failure> failure_;
@@ -291,6 +312,7 @@ Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& aroun
   if (NamesTarget(line)) {
     KVD_ASSIGN_OR_RETURN(const Settings target, TargetSettingsOf(line, around));
     settings.target = target.client;
+    settings.target_members = target.members;
     settings.knows_of_cluster = true;
     // It may be the target that does not answer.
     settings.unread_cluster_file.clear();

@@ -14,6 +14,7 @@
 #include "client/client.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/members_file.h"
 #include "client/kvctl/cli/result.h"
 #include "common/status.h"
 
@@ -44,6 +45,12 @@ struct Settings {
   std::string lock_guard;     // The value of $KVCTL_LOCK_GUARD; empty if it is not set.
   std::string contexts_file;  // The path of the saved contexts; empty if no home folder is set.
   std::string history_file;   // The path of the shell's history; empty if no home folder is set.
+
+  // Where the members behind `client` and `target` are remembered. These are set for a context, and
+  // by KVCTL_MEMBERS_FILE. The connection options already include what the files say.
+  std::optional<MembersFile> members;
+  std::optional<MembersFile> target_members;
+  bool is_members_file_named = false;  // The variable has named it, so errors are worth a warning.
 };
 
 // The facts about the process that settings depend on.

@@ -38,21 +38,17 @@ class EventPrinter {
     client::EventIterator events(
         session_.cluster(), log_,
         {.after = after_, .limit = left_, .timeout = PageTimeout(session_)});
-    for (Stopwatch since_event; !session_.IsOutOfTime();) {
+    Retrier retrier = BulkRetrier(session_);
+    while (!session_.IsOutOfTime()) {
       const auto next = events.Next();
       if (next.ok()) {
         if (!*next) return Flush();
         KVD_RETURN_IF_ERROR(Add(**next));
-        since_event = {};
+        retrier.Reset();
         continue;
       }
-      // Only --timeout makes the command wait for a cluster that cannot serve its first page.
-      const bool may_wait = has_printed_ || (session_.settings().timeout_given &&
-                                             next.error().kind != client::ErrorKind::kUnreachable);
-      if (!may_wait || !IsWorthRetrying(session_, next.error(), since_event.Elapsed())) {
-        return Fail(next.error());
-      }
-      Rest(session_, kWatchTick);
+      const bool may_wait = has_printed_ || WaitsForFirstPage(session_, next.error());
+      if (!may_wait || !retrier.PauseAfter(next.error()).ok()) return Fail(next.error());
     }
     return StopEarly(NotDoneInTime());
   }
@@ -64,7 +60,7 @@ class EventPrinter {
     while (left_ > 0 && !session_.IsOutOfTime()) {
       const auto next = follower.NextWithin(kWatchTick);
       if (!next.ok()) {
-        if (!client::IsOutage(next.error())) return Fail(next.error());
+        if (!IsTransient(next.error())) return Fail(next.error());
         outage_.OnError(next.error());
       } else if (*next) {
         outage_.OnSuccess();

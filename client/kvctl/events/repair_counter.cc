@@ -74,10 +74,10 @@ class CounterRepair {
                               {.prefix = log_ + "/", .start = range.start, .end = range.end},
                               options);
     while (true) {
-      const auto page = AwaitPage(session_, [&] { return scan.NextPage(); });
-      if (!page.ok()) return BulkFailure(session_, page.error());
-      if (!*page) return Ok();
-      for (const client::ScanEntry& entry : (*page)->entries) {
+      KVD_ASSIGN_OR_RETURN(const auto page,
+                           BulkRetrier(session_).Run([&] { return scan.NextPage(); }));
+      if (!page) return Ok();
+      for (const client::ScanEntry& entry : page->entries) {
         const auto position = EventPositionOf(entry.key, log_);
         if (position && !visit(*position)) return Ok();
       }

@@ -91,20 +91,49 @@ class AbsenceAdviser {
     return true;
   }
 
+  // The peer address of a process that has the name of `node` and is not admitted; empty if none.
+  [[nodiscard]] std::string FindNamesakeOf(const std::string& node) const {
+    for (const NodeStatus& witness : status_.nodes) {
+      if (!Reports(witness)) continue;
+      for (const Incident& each : witness.load->incidents) {
+        const bool is_duplicate = each.kind == Incident::Kind::kDuplicateName;
+        if (is_duplicate && each.is_ongoing && each.node == node) return each.detail;
+      }
+    }
+    return "";
+  }
+
+  // A maintenance admits no process from another address, because the cluster cannot tell a new
+  // host from a stray copy. Only the operator knows whether the old host is lost.
+  void AdviseOnLossInMaintenance(const NodeStatus& node) {
+    if (node.maintenance_left == Duration::zero() || !MayBeGivenUp(node.name)) return;
+    const std::string namesake = FindNamesakeOf(node.name);
+    const bool listens = LinkFailureOf(node.silent_reason).proof == LinkFailure::Proof::kListener;
+    if (listens && namesake.empty()) return;
+    const std::string first_step = namesake.empty()
+                                       ? MoveToNewHost(node.name) + ", then let it take over"
+                                       : fmt::format("let the process at {} replace it", namesake);
+    Next(fmt::format("if {0} is lost, {1} by ending the maintenance: kvctl maintenance {0} --end",
+                     node.name, first_step));
+  }
+
   void Advise(const NodeStatus& node) {
     switch (node.state == NodeState::kDown ? PresenceOf(survey_, node) : Presence::kUnknown) {
       case Presence::kUnknown:
-        return AdviseOnSilent(node);
+        AdviseOnSilent(node);
+        return AdviseOnLossInMaintenance(node);
       case Presence::kRuns:
         can_be_reached_ = true;
         return;
       case Presence::kEmpty:
+        if (!FindNamesakeOf(node.name).empty()) AdviseOnLossInMaintenance(node);
         return AdviseOnEmpty(node.name);
       case Presence::kExpired:
         can_be_reached_ = true;
         return Next(AdviceOnExpiredCertificate(node.name));
       case Presence::kStranger:
-        return AdviseOnStranger(node);
+        AdviseOnStranger(node);
+        return AdviseOnLossInMaintenance(node);
     }
   }
 
@@ -160,17 +189,26 @@ class AbsenceAdviser {
                        is_awaited ? ": its removal waits for the only replica of some keys" : "");
   }
 
-  // Empty if the node may have the only sound or complete replica of some keys.
-  [[nodiscard]] std::string IfItIsLost(const std::string& node) const {
+  // False if the node may have the only sound or complete replica of some keys.
+  [[nodiscard]] bool MayBeGivenUp(const std::string& node) const {
     const bool has_damage = std::ranges::any_of(status_.nodes, [&](const NodeStatus& other) {
       return other.name != node && other.load && other.load->damaged;
     });
-    if (lacks_owners_ || has_damage || HasSingleReplicas() || CannotChange()) return "";
+    return !lacks_owners_ && !has_damage && !HasSingleReplicas() && !CannotChange();
+  }
+
+  [[nodiscard]] static std::string MoveToNewHost(const std::string& node) {
+    return fmt::format(
+        "give {} the address of a new host in the cluster file, and start it there (\"Replace a "
+        "node\" in manual/recovery.md)",
+        node);
+  }
+
+  [[nodiscard]] std::string IfItIsLost(const std::string& node) const {
+    if (!MayBeGivenUp(node)) return "";
     const bool can_shrink = survey_.ring && CanDoWithoutTheDown(*survey_.ring);
     return fmt::format(
-        ", or if it is lost: give {} the address of a new host in the cluster file, and start it "
-        "there (\"Replace a node\" in manual/recovery.md){}",
-        node,
+        ", or if it is lost: {}{}", MoveToNewHost(node),
         can_shrink ? fmt::format(", or do without it: kvctl remove {0} --confirm {0}", node) : "");
   }
 

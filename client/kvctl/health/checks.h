@@ -37,5 +37,6 @@ void ForEachMember(const Survey& survey, Health& health) {
 void CheckLinks(const Survey& survey, Health& health);           // link_faults.cc
 void AdviseOnAbsentNodes(const Survey& survey, Health& health);  // absence.cc
 void CheckPreference(const Survey& survey, Health& health);      // preference.cc
+void CheckSlowNodes(const Survey& survey, Health& health);       // slow_node.cc
 
 }  // namespace kvd::kvctl

@@ -57,17 +57,6 @@ void ExplainUnavailable(const Survey& survey, Health& health) {
            status.answered_by, better->node, better->address)});
 }
 
-// Marks the nodes that catch up as suspect, so that no majority counts them.
-client::Ring WithoutLaggingNodes(client::Ring ring, const client::ClusterStatus& status) {
-  for (const client::NodeStatus& node : status.nodes) {
-    if (!IsCatchingUp(node)) continue;
-    for (auto& each : ring.nodes) {
-      if (each.name == node.name) each.state = client::NodeState::kSuspect;
-    }
-  }
-  return ring;
-}
-
 // Says which writes wait for a replica that catches up.
 void ExplainStalledWrites(const Survey& survey, Health& health) {
   const ClusterStatus& status = survey.status;
@@ -85,8 +74,15 @@ void ExplainStalledWrites(const Survey& survey, Health& health) {
 
 std::string WhatOneMoreFailureDoes(const Survey& survey) {
   if (!survey.ring) return "";
-  const Outlook outlook = LookAhead(WithoutLaggingNodes(*survey.ring, survey.status));
-  if (outlook.weakest.empty()) return ", and would be if one more node failed";
+  const ClusterStatus& status = survey.status;
+  // The ring then lists replicas that do not exist yet. ExplainCopies() warns of that.
+  if (FindGrowth(survey.known_jobs(), status.nodes.size(), status.replication) != nullptr)
+    return "";
+  const Outlook outlook = LookAhead(WithoutIncompleteNodes(*survey.ring, status));
+  if (outlook.weakest.empty()) {
+    const bool is_ring_true = survey.moving && survey.moving->empty() && status.cut_links.empty();
+    return is_ring_true ? ", and would be if one more node failed" : "";
+  }
   if (outlook.any_stops_as_much && outlook.stopped_with_it == outlook.partitions) {
     return "; if one more node fails, no key is";
   }

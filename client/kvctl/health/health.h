@@ -47,7 +47,8 @@ struct Finding {
 };
 
 struct Health {
-  // Unstable: all is well at this instant, but for the incidents that nodes report.
+  // Unstable: all is well at this instant, but for the incidents that nodes report and for paths
+  // that lose large packets.
   enum class State : uint8_t { kHealthy, kFounding, kDegraded, kUnstable };
 
   std::vector<Finding> findings;
@@ -69,9 +70,10 @@ struct Health {
   [[nodiscard]] std::vector<std::string> next_steps() const;
 };
 
-// Ready means: the cluster is founded, every node is up with disk space and undamaged data, all
-// nodes reach each other, and every partition has an owner and all its replicas, voting and caught
-// up. With a ring, the result also names the new owners and the effect of one more failure.
+// Ready means: the cluster is founded, every node is up and steady, with disk space and undamaged
+// data, all nodes reach each other, and every partition has an owner and all its replicas, voting
+// and caught up. With a ring, the result also names the new owners and the effect of one more
+// failure.
 [[nodiscard]] Health CheckHealth(const Survey& survey, CheckScope scope = CheckScope::kReady);
 
 // The paragraphs of `doctor`. If a subject has a wrong finding, all its findings are joined.

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "client/kvctl/health/checks.h"
+#include "client/kvctl/health/paths.h"
 #include "client/kvctl/health/service_hints.h"
 #include "client/kvctl/term/layout.h"
 
@@ -28,7 +29,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kIncident
      "delete files of other programs on the disk of {0} (df -i)"},
     {"a second process, at {2}, has the name {1}",
      "stop the process at {2}, or on a copy of that host, whose log says \"name {1} is in use\", "
-     "unless it is to replace {1}, which a maintenance forbids"},
+     "unless it is to replace {1}"},
 }};
 
 // A link counts once, and only if both ends report it: otherwise the silent end was paused.
@@ -90,26 +91,59 @@ Finding LargePacketsLost(const std::string& from, const std::string& to) {
           .next = fmt::format("set one MTU on all hosts and switches between {} and {}", from, to)};
 }
 
+Finding PathBlocked(const std::string& from, const std::string& to) {
+  return {.what = fmt::format("no large message passes on a new connection between {} and {}", from,
+                              to),
+          .meaning =
+              "the path stops new connections or large packets, and kvctl cannot tell which, "
+              "because it does not reach both peer ports from here",
+          .next = fmt::format("let {0} and {1} open new connections to each other's peer ports, or "
+                              "if they can, run kvctl doctor on the host of {0}",
+                              from, to)};
+}
+
 void CheckLargePackets(const Survey& survey, Health& health) {
   for (const auto* probes : {&survey.probes, &survey.addresses}) {
     for (const Probe& probe : *probes) {
       if (probe.drops_large) health.AddAdvice(LargePacketsLost("this machine", probe.node));
     }
   }
-  // The check needs a new connection, which an expired certificate prevents too.
-  const auto& status = survey.after_path_check;
-  if (!status || std::ranges::any_of(survey.addresses, &Probe::has_expired_certificate)) return;
-  for (const std::string& peer : UnprovenPeers(*status)) {
-    health.AddWrong(LargePacketsLost(status->answered_by, peer));
+  if (!survey.paths) return;
+  for (const UnprovenPath& path : FindUnprovenPaths(survey.status, *survey.paths)) {
+    const PathFault fault = FaultOf(path, *survey.paths);
+    if (fault == PathFault::kUndecided) continue;
+    Finding found = fault == PathFault::kBlocked ? PathBlocked(path.first, path.second)
+                                                 : LargePacketsLost(path.first, path.second);
+    found.cause = Finding::Cause::kIncident;
+    health.AddWrong(found);
   }
+}
+
+void CheckUndecidedPaths(const Survey& survey, Health& health) {
+  // A test that has ended early has not waited for these paths, as for a node that has just joined.
+  if (!survey.paths || survey.paths->waited < kPathTestPatience / 2) return;
+  // The test needs a new connection, which an expired certificate prevents too.
+  if (std::ranges::any_of(survey.addresses, &Probe::has_expired_certificate)) return;
+  std::vector<UnprovenPath> undecided = FindUnprovenPaths(survey.status, *survey.paths);
+  std::erase_if(undecided, [&](const UnprovenPath& path) {
+    return !path.is_tested || FaultOf(path, *survey.paths) != PathFault::kUndecided;
+  });
+  if (undecided.empty()) return;
+  health.AddAdvice(
+      {.what = "no large message has passed in time " + PathListText(undecided),
+       .meaning = "small messages on new connections from here are slow or fail too, so the cause "
+                  "may be distance or load",
+       .next = "test for longer: kvctl wait --ready --timeout 1m; if that fails, run kvctl doctor "
+               "on one of these hosts"});
 }
 
 }  // namespace
 
 HealthChecks IncidentChecks() {
-  return {{"stability", CheckScope::kStatus, ForEachMember<CheckIncidents>},
+  return {{"stability", CheckScope::kReady, ForEachMember<CheckIncidents>},
           {"snapshots", CheckScope::kDoctor, ForEachMember<CheckSnapshotLimit>},
-          {"network", CheckScope::kStatus, CheckLargePackets}};
+          {"network", CheckScope::kStatus, CheckLargePackets},
+          {"network", CheckScope::kDoctor, CheckUndecidedPaths}};
 }
 
 }  // namespace kvd::kvctl

@@ -277,6 +277,7 @@ HealthChecks NodeChecks() {
       {"nodes", CheckScope::kReady, ForEachMember<CheckDamage>},
       {"nodes", CheckScope::kReady, ForEachMember<CheckStall, CheckFullDisk>},
       {"nodes", CheckScope::kReady, ForEachMember<CheckLocks>},
+      {"nodes", CheckScope::kStatus, CheckSlowNodes},
       {"nodes", CheckScope::kReady, CheckMembership},
   };
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/kvctl/health/advice.h"
+#include "client/kvctl/health/survey.h"
 #include "common/text.h"
 
 namespace kvd::kvctl {
@@ -29,12 +30,22 @@ int Spare(const Ring& ring, const RingPartition& partition) {
 
 }  // namespace
 
+Ring WithoutIncompleteNodes(Ring ring, const client::ClusterStatus& status) {
+  for (const client::NodeStatus& node : status.nodes) {
+    if (!Reports(node) || WhyIncomplete(node).empty()) continue;
+    for (client::RingNode& each : ring.nodes) {
+      if (each.name == node.name) each.state = NodeState::kSuspect;
+    }
+  }
+  return ring;
+}
+
 Outlook LookAhead(const Ring& ring) {
   Outlook outlook{.partitions = static_cast<uint32_t>(ring.partitions.size())};
   // For each node, the number of partitions that would lose their majority if the node failed.
   std::vector<uint32_t> stops(ring.nodes.size());
   for (const RingPartition& partition : ring.partitions) {
-    if (Spare(ring, partition) != 0) continue;
+    if (Spare(ring, partition) > 0) continue;
     for (const uint32_t node : partition.replicas) {
       if (IsUp(ring, node)) ++stops[node];
     }

@@ -25,6 +25,11 @@ struct Outlook {
   bool any_stops_as_much = false;  // Whether losing any other live node would stop as many.
 };
 
+// Marks the running nodes whose replicas are not complete as suspect, so that no majority counts
+// them.
+[[nodiscard]] client::Ring WithoutIncompleteNodes(client::Ring ring,
+                                                  const client::ClusterStatus& status);
+
 [[nodiscard]] Outlook LookAhead(const client::Ring& ring);
 
 // "n1 and n2 own its 85 partitions", of those that prefer `node` as their owner. May be empty.

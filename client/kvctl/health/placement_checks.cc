@@ -24,8 +24,7 @@ using client::Ring;
 // where replicas belong, so it cannot tell.
 bool IsWeakened(const ClusterStatus& status) {
   const auto lacks_data = [](const NodeStatus& node) {
-    return node.load && (node.load->awaited_snapshots > 0 || node.load->catch_up_bytes > 0 ||
-                         node.load->damaged);
+    return Reports(node) && !WhyIncomplete(node).empty();
   };
   return !status.cut_links.empty() || status.weakened_partitions > 0 ||
          std::ranges::any_of(status.nodes, lacks_data);

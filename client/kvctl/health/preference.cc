@@ -22,6 +22,7 @@ std::string WhyUnfitToOwn(const client::NodeStatus& node) {
   if (!node.load) return "";
   if (node.load->disk_full) return "has a full disk";
   if (node.load->disk_stalled) return "is stalled";
+  if (node.load->slowness) return "is slow";
   return node.load->damaged ? "is damaged" : "";
 }
 

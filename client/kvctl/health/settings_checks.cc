@@ -134,7 +134,7 @@ void CheckVersions(const Survey& survey, Health& health) {
   health.AddAdvice(
       {.what = absl::StrJoin(what, "; "),
        .meaning = "they work together, but what only the newest knows waits for the others",
-       .next = "finish the upgrade, one node after the other: kvctl wait --ready in between"});
+       .next = "finish the upgrade, one node after the other: see kvctl help rolling"});
 }
 
 // Returns true if the nodes differ in `what`. No group is called wrong, because the largest one

@@ -5,6 +5,14 @@
 
 namespace kvd::kvctl {
 
+std::vector<const client::ClusterStatus*> PathTest::views() const {
+  std::vector<const client::ClusterStatus*> answered;
+  for (const Probe& probe : probes) {
+    if (probe.status) answered.push_back(&*probe.status);
+  }
+  return answered;
+}
+
 std::span<const client::Job> Survey::known_jobs() const {
   if (!jobs) return {};
   return *jobs;
@@ -40,15 +48,6 @@ std::map<PartitionId, size_t> CountHaltedReplicas(const client::ClusterStatus& s
   return halted;
 }
 
-std::vector<std::string> UnprovenPeers(const client::ClusterStatus& status) {
-  std::vector<std::string> peers;
-  for (const client::NodeStatus& node : status.nodes) {
-    if (!status.checks_paths || node.large_ago || node.name == status.answered_by) continue;
-    if (Reports(node) && !node.load->disk_stalled) peers.push_back(node.name);
-  }
-  return peers;
-}
-
 bool IsDiskLow(const client::NodeLoad& load) {
   constexpr uint64_t kLowPercent = 15;  // As in the alert KvdDiskLow.
   return load.disk_free_percent().value_or(100) < kLowPercent;
@@ -56,6 +55,17 @@ bool IsDiskLow(const client::NodeLoad& load) {
 
 bool IsCatchingUp(const client::NodeStatus& node) {
   return Reports(node) && (node.load->awaited_snapshots > 0 || node.load->catch_up_bytes > 0);
+}
+
+std::string_view WhyIncomplete(const client::NodeStatus& node) {
+  if (IsAbsent(node.state)) return "is unreachable";
+  if (node.state == client::NodeState::kDraining) return "is stopping";
+  if (!Reports(node)) return "has not reported its state";
+  const client::NodeLoad& load = *node.load;
+  if (load.damaged || !load.halted_partitions.empty()) return "has damaged data";
+  if (load.disk_stalled) return "is stalled";
+  if (load.disk_full) return "has a full disk";
+  return IsCatchingUp(node) ? "is catching up" : "";
 }
 
 std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load) {

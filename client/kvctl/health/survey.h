@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,6 +27,7 @@ struct Probe {
   std::string node{};                          // The name of the node expected there; empty: any.
   std::optional<client::PingAnswer> answer{};  // nullopt if the ping failed; see `error`.
   std::string error{};
+  Duration took{};          // The time that the ping took, with that of its new connection.
   bool is_refused = false;  // Nothing listens there.
   bool has_expired_certificate = false;
   bool drops_large = false;  // The ping was answered, but a large request was not.
@@ -33,6 +35,18 @@ struct Probe {
   // That node's own view. Only a member of the surveyed cluster is asked for it.
   std::optional<client::ClusterStatus> status{};
   std::optional<client::Ring> ring{};
+};
+
+// What the members have answered when they were asked to test their paths for large messages. In a
+// probe's status, only the peers that have passed during the test have `large_ago`.
+struct PathTest {
+  std::vector<Probe> probes{};
+  Duration waited{};  // How long the test has gone on since a path last passed.
+
+  // The ends of failed paths whose peer port has accepted a new connection from this machine.
+  std::set<std::string> open_peer_ports{};
+
+  [[nodiscard]] std::vector<const client::ClusterStatus*> views() const;
 };
 
 struct ClusterActivity {
@@ -51,12 +65,12 @@ struct Survey {
   // The Raft groups whose actual members differ from those that the ring assigns to them.
   std::optional<std::vector<client::Group>> moving{};
   std::vector<Probe> probes{};  // Of the absent nodes, and of the others if they may know more.
+  std::optional<PathTest> paths{};
 
   // Only `doctor` collects these.
   std::vector<Probe> endpoints{};  // The endpoints that were given to kvctl.
   std::vector<Probe> addresses{};  // The nodes that are up, at their listed addresses.
   std::optional<Crowding> crowding{};
-  std::optional<client::ClusterStatus> after_path_check{};
   std::optional<client::Plan> rebalance{};     // Only an admin gets this plan.
   std::optional<client::NodeAccess> access{};  // Only an admin gets it, with mutual TLS.
   ClusterActivity activity{};                  // Empty unless the caller is an admin.
@@ -72,12 +86,14 @@ struct Survey {
 [[nodiscard]] bool ReportsDamage(const client::NodeStatus& node);
 [[nodiscard]] std::map<PartitionId, size_t> CountHaltedReplicas(
     const client::ClusterStatus& status);
-// The running peers without `large_ago`. Empty until the answering node has a cluster.
-[[nodiscard]] std::vector<std::string> UnprovenPeers(const client::ClusterStatus& status);
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
 // Whether `node` is up, and lacks more than the writes that are in flight.
 [[nodiscard]] bool IsCatchingUp(const client::NodeStatus& node);
+
+// Why the replicas of `node` do not count toward a majority, such as "is stalled". Empty if they
+// do.
+[[nodiscard]] std::string_view WhyIncomplete(const client::NodeStatus& node);
 
 // At the present rate, and at most a year. nullopt if the node makes no progress.
 [[nodiscard]] std::optional<Duration> TimeToCatchUp(const client::NodeLoad& load);

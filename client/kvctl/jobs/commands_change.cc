@@ -260,18 +260,17 @@ class Changer {
   Result<> AwaitCallIn(Job job, const std::string& how) {
     const LastWords words(fmt::format("{}kvctl: interrupted; it has not begun\n",
                                       session_.settings().animated ? "\n" : ""));
-    PollRetry retry;
-    while (job.id == 0) {
-      if (session_.IsOutOfTime()) return NotCalledIn(job, how);
-      Rest(session_, kAskAgainEvery);
-      auto again = Ask(PollTimeout(session_));
-      if (again.ok()) {
-        retry.OnAnswer();
+    Retrier retrier = JobRetrier(session_, kAskAgainEvery);
+    bool is_first = true;  // The caller has just asked.
+    const Result<> begun = retrier.Await([&](Duration timeout) -> PollResult {
+      if (!std::exchange(is_first, false)) {
+        auto again = Ask(timeout);
+        if (!again.ok()) return again.error();
         job = *std::move(again);
-      } else {
-        KVD_RETURN_IF_ERROR(retry.OnError(again.error()));
       }
-    }
+      return job.id != 0 ? PollResult::Done() : PollResult::NotYet(NotCalledIn(job, how));
+    });
+    if (!begun.ok()) return retrier.ran_out_of_time() ? NotCalledIn(job, how) : begun;
     return Attend(job);
   }
 

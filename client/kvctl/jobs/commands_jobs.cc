@@ -45,15 +45,15 @@ std::string StatesOf(const std::vector<Job>& jobs) {
 }
 
 Result<> WatchAll(Session& session) {
-  PollRetry retry;
+  Retrier retrier = JobRetrier(session);  // The display pauses, because it also reads keys.
   return RefreshUntilDone(session, kJobInterval, [&]() -> Frame {
     const auto jobs =
         Admin(session.cluster()).ListJobs(std::nullopt, {.timeout = PollTimeout(session)});
     if (!jobs.ok()) {
-      const Result<> result = retry.OnError(jobs.error());
+      const Result<> result = retrier.CheckRetryable(jobs.error());
       return {.result = result, .is_last = !result.ok()};
     }
-    retry.OnAnswer();
+    retrier.Reset();
     return {.page = Render(session, *jobs),
             .state = StatesOf(*jobs),
             .is_last = std::ranges::all_of(*jobs, &Job::has_ended)};

@@ -29,11 +29,12 @@ void AwaitInStatus(Session& session, const std::string& name, Duration duration)
     return node.name == name &&
            std::chrono::abs(node.maintenance_left - duration) <= waited.Elapsed() + kClockTolerance;
   };
-  while (waited.Elapsed() < kLongestWait && !session.IsOutOfTime()) {
-    const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
-    if (!status.ok() || std::ranges::any_of(status->nodes, shows_it)) return;
-    Rest(session, kInterval);
-  }
+  (void)JobRetrier(session, kInterval).Await([&](Duration timeout) {
+    const auto status = session.cluster().GetStatus({.timeout = timeout});
+    const bool is_over = !status.ok() || std::ranges::any_of(status->nodes, shows_it) ||
+                         waited.Elapsed() >= kLongestWait;
+    return is_over ? PollResult::Done() : PollResult::NotYet(NotDoneInTime());
+  });
 }
 
 Result<> PlanMaintenance(Session& session, const CommandLine& line) {
@@ -58,8 +59,8 @@ Result<> PlanMaintenance(Session& session, const CommandLine& line) {
   }
   if (line.Has("end")) return session.PrintUnlessQuiet(node + " is not in maintenance\n");
   return session.PrintUnlessQuiet(
-      fmt::format("{} is in maintenance for {}; before you stop it: kvctl wait --ready\n", node,
-                  config::FormatDuration(duration)));
+      fmt::format("{0} is in maintenance for {1}; before you stop it: kvctl wait --can-stop {0}\n",
+                  node, config::FormatDuration(duration)));
 }
 
 }  // namespace

@@ -36,32 +36,27 @@ class Follower {
 
   Result<> Run() {
     const LastWords words(DetachedText(session_, job_));
-    while (true) {
-      const bool due = progress_.OnPoll(job_, stopwatch_.Elapsed());
-      if (session_.json() && due) KVD_RETURN_IF_ERROR(session_.Print(JobJson(job_)));
-      line_.Show(ProgressBar(job_, session_.console().err_columns()), JobLine(job_), due);
-      if (job_.has_ended() || job_.state == JobState::kUnknown) return End();
-      if (Result<> polled = PollAgain(); !polled.ok()) {
-        line_.Finish();
-        return polled;
-      }
-    }
+    Retrier retrier = JobRetrier(session_);
+    const Result<> ended = retrier.Await([this](Duration timeout) { return Poll(timeout); });
+    if (ended.ok()) return End();
+    line_.Finish();
+    return retrier.ran_out_of_time() ? NotDone() : ended;
   }
 
  private:
-  // Polls until a node answers, the command times out, or an error is permanent.
-  Result<> PollAgain() {
-    while (true) {
-      if (session_.IsOutOfTime()) return NotDone();
-      Rest(session_, kJobInterval);
-      const auto jobs = admin_.ListJobs(job_.id, {.timeout = PollTimeout(session_)});
-      if (jobs.ok()) {
-        retry_.OnAnswer();
-        job_ = jobs->front();
-        return Ok();
-      }
-      KVD_RETURN_IF_ERROR(retry_.OnError(jobs.error()));
+  // The first poll shows the job as the caller has seen it.
+  PollResult Poll(Duration timeout) {
+    if (std::exchange(has_shown_job_, true)) {
+      const auto jobs = admin_.ListJobs(job_.id, {.timeout = timeout});
+      if (!jobs.ok()) return jobs.error();
+      job_ = jobs->front();
     }
+    const bool due = progress_.OnPoll(job_, stopwatch_.Elapsed());
+    const Result<> printed = session_.json() && due ? session_.Print(JobJson(job_)) : Ok();
+    if (!printed.ok()) return PollResult::Fail(printed.status());
+    line_.Show(ProgressBar(job_, session_.console().err_columns()), JobLine(job_), due);
+    const bool is_over = job_.has_ended() || job_.state == JobState::kUnknown;
+    return is_over ? PollResult::Done() : PollResult::NotYet(NotDone());
   }
 
   Result<> End() {
@@ -114,7 +109,7 @@ class Follower {
   LiveLine line_;
   Stopwatch stopwatch_;
   JobTracker progress_;
-  PollRetry retry_;
+  bool has_shown_job_ = false;
 };
 
 }  // namespace
@@ -127,7 +122,7 @@ client::ClusterStatus DiscoverNodes(Session& session) {
 }
 
 Duration PollTimeout(const Session& session) {
-  return std::min(session.TimeLeft().value_or(kPollLimit), kPollLimit);
+  return CallTimeout(session, {.call_timeout = kPollLimit});
 }
 
 Duration Stopwatch::Elapsed() const {
@@ -138,14 +133,14 @@ void Rest(const Session& session, Duration pause) {
   std::this_thread::sleep_for(std::min(pause, session.TimeLeft().value_or(pause)));
 }
 
-Result<> PollRetry::OnError(const client::Error& error) {
-  if (!IsTransient(error)) return error;
-  if (error.kind != client::ErrorKind::kUnreachable) {
-    answer_timeout_.OnAnswer();
-    return Ok();
-  }
-  if (!answer_timeout_.OnSilence(stopwatch_.Elapsed())) return Ok();
-  return WithSuffix(FromError(error), "; what was begun goes on");
+Retrier JobRetrier(const Session& session, Duration interval) {
+  const RetryPolicy policy{
+      .call_timeout = kPollLimit, .pause = interval, .max_unreachable = std::chrono::seconds(10)};
+  const auto describe = [](const client::Error& error) {
+    const bool is_unreachable = error.kind == client::ErrorKind::kUnreachable;
+    return WithSuffix(FromError(error), is_unreachable ? "; what was begun goes on" : "");
+  };
+  return {session, policy, {.describe = describe}};
 }
 
 Result<> FollowJob(Session& session, client::Job job, ExpectedEnd expected) {

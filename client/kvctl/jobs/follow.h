@@ -9,6 +9,7 @@
 #include "client/change.h"
 #include "client/kvctl/cli/exit_code.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/retrier.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/progress.h"
 
@@ -35,21 +36,12 @@ class Stopwatch {
   std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
 };
 
-// Sleeps for `pause`, or for what is left of the command's time.
+// Sleeps for `pause`, or for what is left of the command's time. This paces work; to wait for the
+// cluster, use a Retrier.
 void Rest(const Session& session, Duration pause);
 
-// Decides whether to continue polling after an error.
-class PollRetry {
- public:
-  void OnAnswer() { answer_timeout_.OnAnswer(); }
-
-  // Returns a failure if the error is permanent, or if no node was reachable for too long.
-  Result<> OnError(const client::Error& error);
-
- private:
-  Stopwatch stopwatch_;
-  AnswerTimeout answer_timeout_;
-};
+// Polls a change of the cluster every `interval`. It gives up if no node is reachable for 10 s.
+[[nodiscard]] Retrier JobRetrier(const Session& session, Duration interval = kJobInterval);
 
 enum class ExpectedEnd : uint8_t { kDone, kAborted };
 

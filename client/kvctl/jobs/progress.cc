@@ -33,9 +33,4 @@ bool JobTracker::OnPoll(const client::Job& job, Duration now) {
   return milestones_.OnPoll(PercentDone(job), now);
 }
 
-bool AnswerTimeout::OnSilence(Duration now) {
-  if (!silent_since_) silent_since_ = now;
-  return now - *silent_since_ >= kLimit;
-}
-
 }  // namespace kvd::kvctl

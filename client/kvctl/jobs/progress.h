@@ -70,18 +70,4 @@ class JobTracker {
   Duration age_{};
 };
 
-// Limits how long to keep polling while no node is reachable.
-class AnswerTimeout {
- public:
-  static constexpr Duration kLimit = std::chrono::seconds(10);
-
-  void OnAnswer() { silent_since_.reset(); }
-
-  // Returns true if no node has answered for kLimit.
-  [[nodiscard]] bool OnSilence(Duration now);
-
- private:
-  std::optional<Duration> silent_since_;
-};
-
 }  // namespace kvd::kvctl

@@ -4,10 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <chrono>
+#include <optional>
 #include <set>
 #include <utility>
 
-#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/cli/retrier.h"
 
 namespace kvd::kvctl {
 
@@ -29,18 +30,19 @@ std::string NamesOfNodesDown(const client::ClusterStatus& status) {
 }
 
 Result<client::ClusterStatus> PollUntilAllNodes(Session& session, const NodePredicate& holds) {
-  constexpr Duration kPause = std::chrono::milliseconds(25);
-  const auto ask = [&] { return session.cluster().GetStatus({.timeout = session.TimeLeft()}); };
-  auto last = ask();
-  if (last.ok()) session.Widen(*last);
-  while (!(last.ok() && NodesFailing(*last, holds).empty()) && !session.IsOutOfTime()) {
-    Rest(session, kPause);
-    auto next = ask();
-    if (!next.ok() && next.error().reason == Reason::kPermissionDenied) return next.error();
-    if (next.ok()) last = std::move(next);
-  }
-  if (!last.ok()) return last.error();
-  return *std::move(last);
+  Retrier retrier(session,
+                  {.pause = std::chrono::milliseconds(25), .retry_on = RetryOn::kAllButPermanent});
+  std::optional<client::ClusterStatus> last;
+  const Result<> ended = retrier.Await([&](Duration /*timeout*/) -> PollResult {
+    auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+    if (!status.ok()) return status.error();
+    if (!last) session.Widen(*status);
+    last = *std::move(status);
+    return NodesFailing(*last, holds).empty() ? PollResult::Done()
+                                              : PollResult::NotYet(NotDoneInTime());
+  });
+  if (last && (ended.ok() || retrier.ran_out_of_time())) return *std::move(last);
+  return ended.status();
 }
 
 }  // namespace kvd::kvctl

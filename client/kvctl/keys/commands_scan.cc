@@ -105,15 +105,18 @@ Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const Sc
   query.options.limit = client::kMaxPageEntries;
   client::ScanIterator scan(session.cluster(), query.range, query.options, limit);
   const auto next_page = [&] { return scan.NextPage(); };
-  auto page = next_page();
-  // Only --timeout makes the command wait for a cluster that cannot serve its first page.
-  if (!page.ok() && page.error().kind != client::ErrorKind::kUnreachable &&
-      session.settings().timeout_given && IsWorthRetrying(session, page.error(), {})) {
-    page = AwaitPage(session, next_page);
-  }
+  Retrier retrier = BulkRetrier(session);
+  const auto first_page = [&]() -> Result<std::optional<client::ScanPage>> {
+    auto page = next_page();
+    if (page.ok()) return *std::move(page);
+    if (!WaitsForFirstPage(session, page.error())) return BulkFailure(session, page.error());
+    KVD_RETURN_IF_ERROR(retrier.PauseAfter(page.error()));
+    return retrier.Run(next_page);
+  };
   std::string token;
-  for (uint64_t keys = 0;; page = AwaitPage(session, next_page)) {
-    if (!page.ok()) return WithToken(BulkFailure(session, page.error()), token);
+  uint64_t keys = 0;
+  for (auto page = first_page();; page = retrier.Run(next_page)) {
+    if (!page.ok()) return WithToken(page.status(), token);
     if (!*page) break;
     const client::ScanPage& got = **page;
     keys += got.entries.size();

@@ -106,6 +106,9 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
   } else {
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   }
+  if (command.prints_to_stderr) {
+    posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
+  }
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t all;

@@ -17,9 +17,10 @@ namespace kvd::kvctl {
 struct SupervisedCommand {
   std::vector<std::string> words{};
   std::vector<std::string> variables{};  // Each NAME=VALUE, added to kvctl's initial environment.
-  std::optional<int> input{};    // The descriptor for its standard input; nullopt: /dev/null.
-  Duration grace{};              // The time between SIGTERM and SIGKILL when it must be ended.
-  bool awaits_children = false;  // Whether to also wait for all descendants of the command.
+  std::optional<int> input{};     // The descriptor for its standard input; nullopt: /dev/null.
+  Duration grace{};               // The time between SIGTERM and SIGKILL when it must be ended.
+  bool awaits_children = false;   // Whether to also wait for all descendants of the command.
+  bool prints_to_stderr = false;  // Whether its standard output goes to kvctl's standard error.
 };
 
 struct SupervisedEnd {

@@ -64,8 +64,7 @@ Result<> ClockCheck::ReadBack(const KeyChanges& written) {
     }
     return std::optional<std::string>();
   };
-  KVD_ASSIGN_OR_RETURN(first_lost_,
-                       monitor_.Persist<std::optional<std::string>>(target, find_lost));
+  KVD_ASSIGN_OR_RETURN(first_lost_, monitor_.RetrierOf(target).Run(find_lost));
   if (first_lost_ && lead_ == Duration::zero()) {
     monitor_.Warn("CLOCKS_APART", fmt::format("the time of the target's partitions is ahead, so "
                                               "keys expire early in the copy; {}",

@@ -100,17 +100,10 @@ client::Result<client::PutAnswer> CollectionCopier::Send(Transfer& transfer, Dur
 
 Result<bool> CollectionCopier::Fetch(const std::map<std::string, Version>& changed,
                                      const std::string& snapshot, PageSink sink) {
-  CopySide& source = monitor_.source();
   bool is_snapshot_lost = false;
-  const auto on_error = [&](const client::Error& error, Duration /*waited*/) -> Result<> {
-    is_snapshot_lost = client::IsSnapshotLost(error);
-    return is_snapshot_lost ? Result<>(error) : monitor_.OnError(source, error);
-  };
-  const auto on_page = [&] {
-    source.outage.OnAnswer();
-    return monitor_.Tick();
-  };
-  WholeKeyReader reader(source.session, on_error, on_page);
+  WholeKeyReader reader = monitor_.ReaderOf(monitor_.source(), [&](const client::Error& error) {
+    return is_snapshot_lost = client::IsSnapshotLost(error);
+  });
   reader.UseSnapshot(snapshot);
   for (auto next = changed.begin(); next != changed.end();) {
     std::vector<WholeKeyReader::Request> requests;
@@ -182,7 +175,7 @@ Result<> CollectionCopier::BeginFetched(const CollectionPage& first) {
     const auto ask = [&] {
       return target.session.cluster().Exists(first.key, {.timeout = monitor_.CallTimeout()});
     };
-    KVD_ASSIGN_OR_RETURN(const auto found, monitor_.Persist<client::ExistsAnswer>(target, ask));
+    KVD_ASSIGN_OR_RETURN(const auto found, monitor_.RetrierOf(target).Run(ask));
     transfer.base.target = found.version.value_or(0);
     unchecked_.push_back(first.key);
   }
@@ -228,16 +221,17 @@ void CollectionCopier::OnCheckpoint(bool is_confirmed) {
 template <typename Answer, typename Write>
 Result<std::optional<Answer>> CollectionCopier::Persist(const std::string& key,
                                                         const Write& write) {
-  while (true) {
-    KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
+  std::optional<Answer> written;
+  KVD_RETURN_IF_ERROR(monitor_.RetrierOf(monitor_.target()).Await([&](Duration) -> PollResult {
+    if (const Result<> turn = claim_.AwaitTurn(); !turn.ok())
+      return PollResult::Fail(turn.status());
     const client::Result<Answer> answer = write();
-    if (answer.ok()) {
-      monitor_.target().outage.OnAnswer();
-      return std::optional(*answer);
-    }
-    if (client::IsDraftLost(answer.error())) return std::optional<Answer>();
-    KVD_RETURN_IF_ERROR(monitor_.OnError(monitor_.target(), WithKeyAndAdvice(answer.error(), key)));
-  }
+    if (answer.ok()) written = *answer;
+    if (answer.ok() || client::IsDraftLost(answer.error())) return PollResult::Done();
+    return WithKeyAndAdvice(answer.error(), key);
+  }));
+  if (written) monitor_.target().outage.OnAnswer();
+  return written;
 }
 
 // Forgets the key's versions, until a commit gives it new ones.

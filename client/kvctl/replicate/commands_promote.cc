@@ -131,20 +131,24 @@ Result<StandbyState> PauseCopyBetweenUpdates(Session& session, const Standby& st
   const Stopwatch waiting;
   Stopwatch since_report;
   bool has_said_so = false;
-  for (uint64_t sequence = 0;; Rest(session, kLookAtUpdateEvery)) {
+  StandbyState last;
+  Retrier retrier(session, {.pause = kLookAtUpdateEvery, .outlasts_timeout = true});
+  KVD_RETURN_IF_ERROR(retrier.Await([&](Duration /*timeout*/) {
     if (!has_timeout) session.StartClock();
     auto state = admin.PauseStandbyCopy(standby, kPauseCopyFor, {.timeout = session.TimeLeft()});
     // Somebody else has promoted the standby or taken it over, so it cannot change any more.
     const bool is_barred = !state.ok() && state.error().metadata.contains(kBarredCopy);
     if (is_barred) state = admin.GetStandbyState(standby, {.timeout = session.TimeLeft()});
-    if (!state.ok()) return FailureBeforePromotion(state.error());
-    if (std::exchange(sequence, state->sequence) != state->sequence) since_report = {};
+    if (!state.ok()) return PollResult::Fail(FailureBeforePromotion(state.error()));
+    if (std::exchange(last, *state).sequence != state->sequence) since_report = {};
     const bool gives_up = since_report.Elapsed() >= kCopyIsGoneAfter || waiting.Elapsed() >= limit;
-    if (!state->is_mid_update || is_barred || gives_up) return *state;
+    if (!state->is_mid_update || is_barred || gives_up) return PollResult::Done();
     if (waiting.Elapsed() >= std::chrono::seconds(1) && !std::exchange(has_said_so, true)) {
       session.Note("waiting for the copy to finish its update");
     }
-  }
+    return PollResult::NotYet(NotDoneInTime());
+  }));
+  return last;
 }
 
 // Returns the state in which the standby will be promoted. The first call needs a majority of the

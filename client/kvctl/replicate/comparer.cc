@@ -34,7 +34,6 @@ constexpr uint64_t kEnoughDifferences = 1000;
 constexpr size_t kKeysPerReread = 250;
 constexpr size_t kBytesPerReread = size_t{4} << 20U;
 constexpr Duration kComparePause = std::chrono::milliseconds(100);
-constexpr Duration kCompareCallLimit = std::chrono::seconds(5);
 
 using RereadEntries = std::vector<std::optional<client::ScanEntry>>;
 
@@ -49,15 +48,16 @@ class ComparedCluster {
 
   Result<> Open() {
     DiscoverNodes(own_);
-    scan_.emplace(own_.cluster(), client::KeyRange{.prefix = prefix_},
-                  client::ScanOptions{
-                      .timeout = CallTimeout(), .limit = client::kMaxPageEntries, .atomic = false});
+    scan_.emplace(
+        own_.cluster(), client::KeyRange{.prefix = prefix_},
+        client::ScanOptions{
+            .timeout = PageTimeout(command_), .limit = client::kMaxPageEntries, .atomic = false});
     return ReadClock();
   }
 
   Result<> ReadClock() {
-    const auto ask = [&] { return own_.cluster().GetStatus({.timeout = CallTimeout()}); };
-    KVD_ASSIGN_OR_RETURN(const auto status, Retry<client::ClusterStatus>(ask));
+    const auto ask = [&] { return own_.cluster().GetStatus({.timeout = PageTimeout(command_)}); };
+    KVD_ASSIGN_OR_RETURN(const auto status, Fetch(ask));
     clock_ = ClusterClock(status);
     return Ok();
   }
@@ -66,8 +66,7 @@ class ComparedCluster {
   Result<> Advance(const std::string& behind) {
     std::erase_if(page_.entries, [&](const client::ScanEntry& each) { return each.key <= behind; });
     while (page_.entries.empty() && !page_.is_last) {
-      KVD_ASSIGN_OR_RETURN(
-          auto next, Retry<std::optional<client::ScanPage>>([&] { return scan_->NextPage(); }));
+      KVD_ASSIGN_OR_RETURN(auto next, Fetch([&] { return scan_->NextPage(); }));
       page_.is_last = !next;
       if (next) page_.entries = std::move(next->entries);
       std::erase_if(page_.entries,
@@ -77,7 +76,7 @@ class ComparedCluster {
   }
 
   Result<RereadEntries> Reread(const std::vector<std::string>& keys) {
-    return Retry<RereadEntries>([&] { return GetAll(keys); });
+    return Fetch([&] { return GetAll(keys); });
   }
 
   Result<std::optional<client::ScanEntry>> ReadHashed(const std::string& key) {
@@ -85,17 +84,13 @@ class ComparedCluster {
       outage_.OnSuccess();
       return command_.IsOutOfTime() ? NotDoneInTime() : Ok();
     };
-    return WholeKeyReader(own_, std::bind_front(&ComparedCluster::OnError, this), on_page)
-        .ReadHashed(key);
+    return WholeKeyReader(own_, NewRetrier(), on_page).ReadHashed(key);
   }
 
  private:
-  [[nodiscard]] Duration CallTimeout() const {
-    return std::min(command_.TimeLeft().value_or(kCompareCallLimit), kCompareCallLimit);
-  }
-
   [[nodiscard]] client::Result<RereadEntries> GetAll(const std::vector<std::string>& keys) const {
-    auto answers = own_.cluster().GetMany(keys, {.timeout = CallTimeout(), .atomic = false});
+    auto answers =
+        own_.cluster().GetMany(keys, {.timeout = PageTimeout(command_), .atomic = false});
     RereadEntries entries(keys.size());
     for (size_t i = 0; i < keys.size(); ++i) {
       if (!answers[i].ok()) return answers[i].error();
@@ -111,27 +106,23 @@ class ComparedCluster {
     return entries;
   }
 
-  template <typename Answer, typename Call>
-  Result<Answer> Retry(const Call& call) {
-    for (const Stopwatch waited;;) {
-      client::Result<Answer> answer = call();
-      if (answer.ok()) {
-        outage_.OnSuccess();
-        return *std::move(answer);
-      }
-      KVD_RETURN_IF_ERROR(OnError(answer.error(), waited.Elapsed()));
-    }
+  template <typename Call>
+  auto Fetch(const Call& call) -> decltype(std::declval<Retrier>().Run(call)) {
+    auto answer = NewRetrier().Run(call);
+    if (answer.ok()) outage_.OnSuccess();
+    return answer;
   }
 
-  // Outlasts a failover, but not an outage.
-  Result<> OnError(const client::Error& error, Duration waited) {
-    if (IsFinalRefusal(error) || !IsWorthRetrying(command_, error, waited)) {
+  Retrier NewRetrier() {
+    const auto on_error = [this](const client::Error& error) {
+      outage_.OnError(error);
+      outage_.WarnIfDue();
+      return Ok();
+    };
+    const auto describe = [this](const client::Error& error) {
       return WithPrefix(outage_.subject() + ": ", BulkFailure(command_, error));
-    }
-    outage_.OnError(error);
-    outage_.WarnIfDue();
-    Rest(command_, kComparePause);
-    return Ok();
+    };
+    return {command_, kBulkPolicy, {.on_error = on_error, .describe = describe}};
   }
 
   Session& command_;

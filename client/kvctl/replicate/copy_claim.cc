@@ -61,7 +61,7 @@ Result<> CopyClaimKeeper::AwaitTurn() {
     CopySide* const side = is_of_source ? &monitor_.source() : &monitor_.target();
     if (error && failing != nullptr && failing != side) failing->outage.OnAnswer();
     if (error) failing = side;
-    KVD_RETURN_IF_ERROR(error ? monitor_.OnError(*side, *error) : monitor_.Tick());
+    KVD_RETURN_IF_ERROR(error ? monitor_.RetrierOf(*side).PauseAfter(*error) : monitor_.Tick());
   }
   if (failing != nullptr) failing->outage.OnAnswer();
   return Ok();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 #include "client/files/file.h"
 #include "client/kvctl/bulk/bulk.h"
@@ -15,11 +14,13 @@ namespace {
 
 constexpr Duration kCopyReportEvery = std::chrono::seconds(1);
 constexpr Duration kCopyLogEvery = std::chrono::minutes(1);
-constexpr Duration kCopyRetryPause = std::chrono::milliseconds(250);
-constexpr Duration kCopyCallLimit = std::chrono::seconds(10);
 
-// A call that --timeout cuts short would look like an outage.
-constexpr Duration kLeastCopyCall = std::chrono::milliseconds(500);
+// Tick() ends a wait at --timeout, because it may first let an update finish.
+constexpr RetryPolicy kCopyPolicy{.call_timeout = std::chrono::seconds(10),
+                                  .min_call_timeout = std::chrono::milliseconds(500),
+                                  .pause = std::chrono::milliseconds(250),
+                                  .retry_on = RetryOn::kAllButPermanent,
+                                  .outlasts_timeout = true};
 
 }  // namespace
 
@@ -53,42 +54,55 @@ CopyReport CopyMonitor::Finish() {
   return report;
 }
 
-Result<> CopyMonitor::OnError(CopySide& side, const client::Error& error) {
-  if (IsFinalRefusal(error) || overtime_) {
+Retrier CopyMonitor::RetrierOf(CopySide& side,
+                               std::function<bool(const client::Error&)> ends_wait) {
+  const auto describe = [&side](const client::Error& error) {
     Failure failure = FromError(error);
     failure.metadata.erase("request_id");
     return WithPrefix(side.outage.subject() + ": ", std::move(failure));
-  }
-  side.outage.OnError(error);
-  // Rest() does not pause once --timeout is over.
-  is_mid_update_ ? std::this_thread::sleep_for(kCopyRetryPause) : Rest(session_, kCopyRetryPause);
-  return Tick();
+  };
+  const auto on_error = [this, &side, describe,
+                         ends = std::move(ends_wait)](const client::Error& error) -> Result<> {
+    if ((ends && ends(error)) || overtime_) return describe(error);
+    side.outage.OnError(error);
+    return Ok();
+  };
+  const auto on_wait = [this](std::string_view /*cause*/, Duration /*waited*/) { return Tick(); };
+  return {session_, kCopyPolicy, {.on_error = on_error, .on_wait = on_wait, .describe = describe}};
+}
+
+Result<> CopyMonitor::Await(Duration interval, absl::FunctionRef<Result<bool>()> holds) {
+  const auto on_wait = [this](std::string_view /*cause*/, Duration /*waited*/) { return Tick(); };
+  Retrier retrier(session_, {.pause = interval, .outlasts_timeout = true}, {.on_wait = on_wait});
+  return retrier.Await([&](Duration /*timeout*/) {
+    const Result<bool> found = holds();
+    if (!found.ok()) return PollResult::Fail(found.status());
+    return *found ? PollResult::Done() : PollResult::NotYet(NotDoneInTime());
+  });
 }
 
 Result<Uuid> CopyMonitor::Identify(CopySide& side) {
   const auto ask = [&] { return AskClusterId(side.session, AskTimeout()); };
-  KVD_ASSIGN_OR_RETURN(const Uuid id, Persist<Uuid>(side, ask));
+  KVD_ASSIGN_OR_RETURN(const Uuid id, RetrierOf(side).Run(ask));
   side.outage.OnAnswer();
   side.session.Pin(id);
   return id;
 }
 
 Result<client::ClusterStatus> CopyMonitor::StatusOf(CopySide& side) {
-  auto status = Persist<client::ClusterStatus>(
-      side, [&] { return side.session.cluster().GetStatus({.timeout = AskTimeout()}); });
+  auto status = RetrierOf(side).Run(
+      [&] { return side.session.cluster().GetStatus({.timeout = AskTimeout()}); });
   if (status.ok()) side.outage.OnAnswer();
   return status;
 }
 
-WholeKeyReader CopyMonitor::ReaderOf(CopySide& side) {
-  const auto on_error = [this, &side](const client::Error& error, Duration /*waited*/) {
-    return OnError(side, error);
-  };
+WholeKeyReader CopyMonitor::ReaderOf(CopySide& side,
+                                     std::function<bool(const client::Error&)> ends_wait) {
   const auto on_page = [this, &side] {
     side.outage.OnAnswer();
     return Tick();
   };
-  return {side.session, on_error, on_page};
+  return {side.session, RetrierOf(side, std::move(ends_wait)), on_page};
 }
 
 Result<client::WatchUpdate> CopyMonitor::CatchUp(CopySide& side, const std::string& prefix,
@@ -103,13 +117,12 @@ Result<client::WatchUpdate> CopyMonitor::CatchUp(CopySide& side, const std::stri
   while (true) {
     auto next = watcher.NextWithin(kWatchTick);
     if (next.ok() && *next && (*next)->caught_up) return **std::move(next);
-    KVD_RETURN_IF_ERROR(next.ok() ? Tick() : OnError(side, next.error()));
+    KVD_RETURN_IF_ERROR(next.ok() ? Tick() : RetrierOf(side).PauseAfter(next.error()));
   }
 }
 
 Duration CopyMonitor::CallTimeout() const {
-  if (overtime_) return kPollLimit;
-  return std::clamp(session_.TimeLeft().value_or(kCopyCallLimit), kLeastCopyCall, kCopyCallLimit);
+  return overtime_ ? kPollLimit : kvctl::CallTimeout(session_, kCopyPolicy);
 }
 
 Duration CopyMonitor::AskTimeout() const {

@@ -11,9 +11,11 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/live_line.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/retrier.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/replicate/copy_report.h"
@@ -60,18 +62,13 @@ class CopyMonitor {
   // Writes the metrics file a last time, erases the line on the terminal, and returns the report.
   CopyReport Finish();
 
-  // Returns the failure if `error` is final. Otherwise notes the outage and pauses before a retry.
-  Result<> OnError(CopySide& side, const client::Error& error);
+  // Returns a Retrier that waits through the outages of `side` and reports them, until Tick()
+  // fails. An error for which `ends_wait` returns true is not repeated.
+  [[nodiscard]] Retrier RetrierOf(CopySide& side,
+                                  std::function<bool(const client::Error&)> ends_wait = {});
 
-  // Calls `call` until it succeeds.
-  template <typename Answer, typename Call>
-  Result<Answer> Persist(CopySide& side, const Call& call) {
-    while (true) {
-      client::Result<Answer> answer = call();
-      if (answer.ok()) return *std::move(answer);
-      KVD_RETURN_IF_ERROR(OnError(side, answer.error()));
-    }
-  }
+  // Calls `holds` every `interval` until it returns true, or until it or Tick() fails.
+  Result<> Await(Duration interval, absl::FunctionRef<Result<bool>()> holds);
 
   // Waits until a node of a founded cluster answers, keeps the session in that cluster from then
   // on, and returns its id.
@@ -79,8 +76,9 @@ class CopyMonitor {
 
   Result<client::ClusterStatus> StatusOf(CopySide& side);
 
-  // A reader that waits through the outages of `side`.
-  [[nodiscard]] WholeKeyReader ReaderOf(CopySide& side);
+  // A reader that retries with RetrierOf().
+  [[nodiscard]] WholeKeyReader ReaderOf(CopySide& side,
+                                        std::function<bool(const client::Error&)> ends_wait = {});
 
   // Watches with `same_history` from `token`, or from now if that is empty, and drops its events.
   // Returns the first update that has caught up.

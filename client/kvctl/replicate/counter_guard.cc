@@ -92,7 +92,7 @@ Result<std::vector<client::GetAnswer>> CounterGuard::ReadKeys(
     }
     return answers;
   };
-  return monitor_.Persist<Answers>(side, read);
+  return monitor_.RetrierOf(side).Run(read);
 }
 
 // Moves `options` to the next page.
@@ -105,7 +105,7 @@ Result<client::ScanPage> CounterGuard::ReadPage(CopySide& side, const std::strin
     return side.session.cluster().Scan(
         {.prefix = log + "/", .start = range.start, .end = range.end}, options);
   };
-  KVD_ASSIGN_OR_RETURN(client::ScanPage page, monitor_.Persist<client::ScanPage>(side, scan));
+  KVD_ASSIGN_OR_RETURN(client::ScanPage page, monitor_.RetrierOf(side).Run(scan));
   options.after = page.next;
   return page;
 }

@@ -50,7 +50,7 @@ Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
   };
   EntryPage page{.is_last = false};
   while (page.entries.empty() && !page.is_last) {
-    KVD_ASSIGN_OR_RETURN(client::ScanPage found, monitor.Persist<client::ScanPage>(side, scan));
+    KVD_ASSIGN_OR_RETURN(client::ScanPage found, monitor.RetrierOf(side).Run(scan));
     page.entries = std::move(found.entries);
     std::erase_if(page.entries, [&](const client::ScanEntry& each) {
       return each.key == behind || !PrefixCovers(prefix, each.key);

@@ -27,6 +27,8 @@ Result<std::unique_ptr<Session>> ConnectBoth(Session& session, const CommandLine
   KVD_RETURN_IF_ERROR(session.Connect());
   Settings settings = session.settings();
   settings.client = *session.settings().target;
+  settings.members = settings.target_members;
+  settings.is_members_file_named = false;
   auto target = std::make_unique<Session>(std::move(settings), session.console());
   target->LiftTimeout();
   if (const Result<> opened = target->Connect(); !opened.ok()) {

@@ -47,13 +47,10 @@ Result<> CheckCopyDirection(CopyMonitor& monitor, const client::ClusterStatus& s
 }
 
 Result<> AwaitStandbyEnforced(CopyMonitor& monitor, uint32_t revision) {
-  constexpr Duration kPause = std::chrono::milliseconds(25);
-  while (true) {
+  return monitor.Await(std::chrono::milliseconds(25), [&]() -> Result<bool> {
     KVD_ASSIGN_OR_RETURN(const auto status, monitor.StatusOf(monitor.target()));
-    if (NodesFailing(status, EnforcesStandbys(revision)).empty()) return Ok();
-    Rest(monitor.source().session, kPause);
-    KVD_RETURN_IF_ERROR(monitor.Tick());
-  }
+    return NodesFailing(status, EnforcesStandbys(revision)).empty();
+  });
 }
 
 Result<> SaveCopyId(StateFile& file, CopyState& state, uint64_t copy_id) {
@@ -78,7 +75,7 @@ Result<Standby> BeginStandby(CopyMonitor& monitor, UndoRecorder& recorder, State
                   .source = state.source,
                   .source_name = source.cluster};
   Session& target = monitor.target().session;
-  const auto revision = monitor.Persist<uint32_t>(monitor.target(), [&] {
+  const auto revision = monitor.RetrierOf(monitor.target()).Run([&] {
     return client::Admin(target.cluster()).SetStandby(standby, {.timeout = monitor.AskTimeout()});
   });
   if (!revision.ok()) {

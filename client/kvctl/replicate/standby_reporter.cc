@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 #include <utility>
 
 #include "client/admin.h"
@@ -55,7 +54,7 @@ Result<> StandbyReporter::Start() {
     return client::Admin(target.session.cluster())
         .GetStandbyState(standby_, {.timeout = monitor_.AskTimeout()});
   };
-  KVD_ASSIGN_OR_RETURN(state_, monitor_.Persist<StandbyState>(target, ask));
+  KVD_ASSIGN_OR_RETURN(state_, monitor_.RetrierOf(target).Run(ask));
   // Without a number, nothing shows that the last process has ended between two updates.
   if (state_.sequence == 0 && state_.complete_at != 0) state_.is_mid_update = true;
   monitor_.BeforeEachReport([this] { return RepeatInBackground(); });
@@ -72,13 +71,11 @@ Result<> StandbyReporter::BeginUpdate() {
 Result<> StandbyReporter::ReportIncomplete() {
   if (state_.complete_at == 0 && !state_.is_mid_update) return Ok();
   state_ = {.sequence = state_.sequence};
-  while (true) {
+  return monitor_.Await(kAskPausedStandbyEvery, [&]() -> Result<bool> {
     KVD_ASSIGN_OR_RETURN(const StandbyState stored, Store(state_));
     // A promotion that has found the standby whole may be about to take effect.
-    if (!stored.is_paused) return Ok();
-    std::this_thread::sleep_for(kAskPausedStandbyEvery);
-    KVD_RETURN_IF_ERROR(monitor_.Tick());
-  }
+    return !stored.is_paused;
+  });
 }
 
 Result<> StandbyReporter::ReportWhole(UnixMillis complete_at, bool is_one_state) {
@@ -121,14 +118,14 @@ Result<StandbyState> StandbyReporter::Store(StandbyState report) {
     report = Numbered(report);
     return SendStandbyReport(client::Admin(target.session.cluster()), standby_, report);
   };
-  while (true) {
-    KVD_ASSIGN_OR_RETURN(const StandbyState stored, monitor_.Persist<StandbyState>(target, send));
+  StandbyState stored;
+  KVD_RETURN_IF_ERROR(monitor_.Await(kAskPausedStandbyEvery, [&]() -> Result<bool> {
+    KVD_ASSIGN_OR_RETURN(stored, monitor_.RetrierOf(target).Run(send));
     target.outage.OnAnswer();
     state_.sequence = std::max(state_.sequence, stored.sequence);
-    if (HasStoredReport(stored, report)) return stored;
-    std::this_thread::sleep_for(kAskPausedStandbyEvery);
-    KVD_RETURN_IF_ERROR(monitor_.Tick());
-  }
+    return HasStoredReport(stored, report);
+  }));
+  return stored;
 }
 
 }  // namespace kvd::kvctl

@@ -66,12 +66,12 @@ Result<uint64_t> CountCopiedKeys(CopyMonitor& monitor, CopySide& side, const std
   const auto open = [&] {
     return client::PartitionWalk::Open(side.session.cluster(), {.prefix = prefix}, options);
   };
-  KVD_ASSIGN_OR_RETURN(auto walk, monitor.Persist<client::PartitionWalk>(side, open));
+  KVD_ASSIGN_OR_RETURN(auto walk, monitor.RetrierOf(side).Run(open));
   const auto is_left_out = [&](const auto& entry) { return !PrefixCovers(prefix, entry.key); };
   const Stopwatch counting;
   for (uint64_t count = 0;;) {
-    KVD_ASSIGN_OR_RETURN(const auto page, monitor.Persist<std::optional<client::ScanPage>>(
-                                              side, [&] { return walk.NextPage(); }));
+    KVD_ASSIGN_OR_RETURN(const auto page,
+                         monitor.RetrierOf(side).Run([&] { return walk.NextPage(); }));
     side.outage.OnAnswer();
     if (!page) return count;
     count += page->count - static_cast<uint64_t>(std::ranges::count_if(page->entries, is_left_out));

@@ -56,7 +56,7 @@ Result<> TargetWriter::Add(const std::string& log, const std::string& key,
 
 Result<Duration> TargetWriter::AwaitTurn() {
   if (const auto error = std::exchange(worst_, std::nullopt)) {
-    KVD_RETURN_IF_ERROR(monitor_.OnError(monitor_.target(), *error));
+    KVD_RETURN_IF_ERROR(monitor_.RetrierOf(monitor_.target()).PauseAfter(*error));
   }
   KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
   return monitor_.CallTimeout();
@@ -71,7 +71,7 @@ Result<> TargetWriter::OnWait(Duration waited) {
 }
 
 void TargetWriter::OnError(const client::Error& error, const std::string& key) {
-  if (!worst_ || IsFinalRefusal(error)) worst_ = WithKeyAndAdvice(error, key);
+  if (!worst_ || IsPermanent(error)) worst_ = WithKeyAndAdvice(error, key);
 }
 
 }  // namespace kvd::kvctl

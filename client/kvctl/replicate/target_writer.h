@@ -27,12 +27,12 @@ inline constexpr size_t kMostGatheredBytes = size_t{4} << 20U;
 // The error of a write to the target, as the user gets it.
 [[nodiscard]] client::Error WithKeyAndAdvice(client::Error error, const std::string& key);
 
-class TargetWriter : private Patience {
+class TargetWriter : private OutageHandler {
  public:
   TargetWriter(CopyMonitor& monitor, UndoRecorder& recorder, CopyClaimKeeper& claim)
       : monitor_(monitor),
         claim_(claim),
-        writer_(monitor.target().session, {.recorder = &recorder, .patience = this}) {}
+        writer_(monitor.target().session, {.recorder = &recorder, .outages = this}) {}
 
   // Returns when all changes without parts are applied, those of event logs in the order of
   // log_order.h. Fails if a write is refused for good; no key is ever skipped.

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <system_error>
 #include <utility>
 
 #include "client/kvctl/cli/contexts.h"
@@ -123,6 +124,7 @@ class Editor {
       session_.Note(fmt::format("{0} keeps {1}; to drop that, first run kvctl context rm {0}", name,
                                 AsTyped(kept)));
     }
+    ForgetMembers(name);  // The same endpoints may mean another cluster now.
     contexts_.saved[name] = std::move(options);
     if (contexts_.current == name) return Save("saved; it is the current one");
     return Save(fmt::format("saved; kvctl context use {} makes it the current one", name));
@@ -133,7 +135,15 @@ class Editor {
     return Save(fmt::format("{} is asked from now on", name));
   }
 
+  void ForgetMembers(const std::string& name) {
+    const Settings& settings = session_.settings();
+    std::error_code ignored;
+    std::filesystem::remove(
+        MembersFileOfContext(settings.contexts_file, settings.history_file, name), ignored);
+  }
+
   Result<> Remove(const std::string& name) {
+    ForgetMembers(name);
     contexts_.saved.erase(name);
     if (contexts_.current == name) contexts_.current.clear();
     return Save("removed");
@@ -176,7 +186,9 @@ CommandSpec ContextCommand() {
               "only their part of it. --context NAME is for one command. Contexts are in\n"
               "$XDG_CONFIG_HOME/kvctl/contexts.json. add with a saved name keeps the TLS files\n"
               "that the line does not replace, unless it has --insecure. To drop them, run rm\n"
-              "before add.",
+              "before add. A context learns the members of its cluster as you use it, so it\n"
+              "outlives the nodes that it names. KVCTL_MEMBERS_FILE=FILE does the same for\n"
+              "KVCTL_ENDPOINTS and KVCTL_CLUSTER_FILE.",
           .examples = {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem",
                        "kvctl context use prod", "kvctl --context prod status"},
           .min_arguments = 1,

@@ -16,5 +16,6 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec PingCommand();
 [[nodiscard]] CommandSpec LogLevelCommand();
 [[nodiscard]] CommandSpec PreferCommand();
+[[nodiscard]] CommandSpec WaitCommand();
 
 }  // namespace kvd::kvctl

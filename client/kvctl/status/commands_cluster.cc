@@ -1,4 +1,4 @@
-// status, doctor, ring, nodes, wait: the state of the cluster.
+// status, doctor, ring, nodes: the state of the cluster.
 
 #include <fmt/format.h>
 
@@ -13,21 +13,17 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/ownership.h"
-#include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
 #include "client/kvctl/status/activity_poller.h"
 #include "client/kvctl/status/commands.h"
+#include "client/kvctl/status/path_tester.h"
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/status/surveyor.h"
-#include "client/kvctl/watch/commands.h"
-#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
-
-constexpr Duration kWaitInterval = std::chrono::milliseconds(100);
 
 constexpr Duration kWatchInterval = std::chrono::seconds(1);
 
@@ -39,8 +35,11 @@ JobCount CountRunningJobs(const Survey& survey) {
   return std::ranges::count(*survey.jobs, false, &client::Job::has_ended);
 }
 
-Frame Describe(Session& session, const client::ClusterStatus& reported) {
-  const Survey survey = TakeSurvey(session, reported, CheckScope::kStatus, kExtraLimit);
+Frame Describe(Session& session, const client::ClusterStatus& reported, PathTester& paths) {
+  Survey survey = TakeSurvey(session, reported, CheckScope::kStatus, kExtraLimit);
+  // The report of a worse fault does not wait for the paths.
+  if (CheckHealth(survey).state() == Health::State::kHealthy)
+    survey.paths = paths.TestAndExplain(survey.status);
   const Health health = CheckHealth(survey, CheckScope::kStatus);
   const client::ClusterStatus status = WithCurrentOwners(survey);
   const JobCount jobs = CountRunningJobs(survey);
@@ -55,9 +54,9 @@ Frame Describe(Session& session, const client::ClusterStatus& reported) {
   return frame;
 }
 
-Frame PollStatus(Session& session) {
+Frame PollStatus(Session& session, PathTester& paths) {
   const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
-  return status.ok() ? Describe(session, *status) : Frame{.error = status.error()};
+  return status.ok() ? Describe(session, *status, paths) : Frame{.error = status.error()};
 }
 
 // The Raft groups with their actual members; empty if the system group's leader does not answer.
@@ -67,60 +66,15 @@ std::vector<client::Group> GroupsOf(Session& session, std::optional<PartitionId>
   return groups.ok() ? *std::move(groups) : std::vector<client::Group>{};
 }
 
-// Why the cluster is not ready; nullopt if it is.
-std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t nodes,
-                                const std::vector<std::string>& unproven) {
-  const Health health = CheckHealth({.status = status});
-  std::string why = fmt::format("{}/{} nodes up", health.nodes_up, status.nodes.size());
-  if (health.state() != Health::State::kHealthy) {
-    for (const Finding& problem : health.problems()) why += "; " + problem.what;
-  } else if (health.nodes_up < nodes) {
-    why += fmt::format(", {} wanted", nodes);
-  } else if (status.settling) {
-    why += "; the cluster is still settling after its founding or the removal of a node";
-  } else if (!unproven.empty()) {
-    why += "; no large message has reached " + Listed(unproven) + " yet: see kvctl doctor";
-  } else {
-    return std::nullopt;
-  }
-  return Failure{.exit_code = ExitCode::kDegraded, .reason = "NOT_READY", .message = why};
-}
-
-Result<> WaitUntilReady(Session& session, uint64_t nodes) {
-  std::optional<Failure> last;
-  for (Stopwatch whole;;) {  // Counts from when only the paths were left to check.
-    auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
-    const bool is_whole = status.ok() && !NotReady(*status, nodes, {});
-    if (!is_whole) whole = {};
-    if (is_whole && !last) last = NotReady(*status, nodes, {"the other nodes"});
-    if (is_whole) status = CheckPaths(session, whole);
-    if (!status.ok()) {
-      if (!IsTransient(status.error())) return status.error();
-      // If the command's timeout cut this poll short, the previous error is the more useful one.
-      if (!last || !session.IsOutOfTime()) last = FromError(status.error());
-    } else if (auto not_ready = NotReady(*status, nodes, UnprovenPeers(*status))) {
-      last = *std::move(not_ready);
-    } else {
-      return Ok();
-    }
-    if (session.IsOutOfTime()) {
-      last->message =
-          fmt::format("not ready after {}: {}",
-                      config::FormatDuration(session.settings().client.timeout), last->message);
-      return *last;
-    }
-    Rest(session, kWaitInterval);
-  }
-}
-
 Result<> ShowStatus(Session& session, const CommandLine& line) {
   KVD_RETURN_IF_ERROR(session.Connect());
+  PathTester paths(session, kExtraLimit, /*grace=*/std::chrono::seconds(1));
   if (line.Has("watch")) {
-    return RefreshUntilDone(session, kWatchInterval, [&] { return PollStatus(session); });
+    return RefreshUntilDone(session, kWatchInterval, [&] { return PollStatus(session, paths); });
   }
   const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
   if (!status.ok()) return status.error();
-  const Frame seen = Describe(session, *status);
+  const Frame seen = Describe(session, *status, paths);
   KVD_RETURN_IF_ERROR(session.PrintPage(seen.page));
   return seen.result;
 }
@@ -187,21 +141,6 @@ Result<> ShowRing(Session& session, const CommandLine& line) {
                                           : RingPicture(*ring, colour, moving, session.columns()));
 }
 
-Result<> Wait(Session& session, const CommandLine& line) {
-  if (line.Has(kWatchedKey)) return WaitForKey(session, line);
-  const std::string* job = line.Value("job");
-  if (line.Has("ready") == (job != nullptr) || line.Has("value") || line.Has("absent")) {
-    return UsageFailure(
-        "wait: for what? kvctl wait --ready [--nodes N], kvctl wait --job ID, or kvctl wait --key "
-        "KEY [--value TEXT | --absent]");
-  }
-  if (job != nullptr) return WaitForJob(session, *job);
-  uint64_t nodes = 1;
-  KVD_RETURN_IF_ERROR(TakeOption(line, "nodes", config::ParseNumber, nodes));
-  KVD_RETURN_IF_ERROR(session.Connect());
-  return WaitUntilReady(session, nodes);
-}
-
 // Pings kvctl's endpoints, and then the nodes that are up and not stalled.
 std::vector<Probe> PingAddresses(const Session& session, const client::ClusterStatus& status) {
   std::vector<Probe> probes;
@@ -221,7 +160,8 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   auto activity =
       std::async(std::launch::async, [&] { return ActivityPoller(session).Poll(status); });
   auto pings = std::async(std::launch::async, [&] { return PingAddresses(session, status); });
-  auto paths = std::async(std::launch::async, [&] { return CheckPaths(session, {}); });
+  auto paths = std::async(std::launch::async,
+                          [&] { return PathTester(session, kPollLimit).TestAndExplain(status); });
   auto plan = std::async(std::launch::async, [&] {
     return client::Admin(session.cluster())
         .PlanChange(client::Rebalance{}, {.timeout = PollTimeout(session)});
@@ -242,7 +182,7 @@ Survey Examine(Session& session, const client::ClusterStatus& status) {
   }
   if (const auto answer = plan.get(); answer.ok()) found.rebalance = *answer;
   if (const auto answer = access.get(); answer.ok()) found.access = *answer;
-  if (auto seen = paths.get(); seen.ok() && !session.IsOutOfTime()) found.after_path_check = *seen;
+  found.paths = paths.get();
   found.crowding = FindCrowding(found.status);
   if (found.crowding)
     found.crowding->tag = SampleTag(session.cluster(), *found.crowding, PollTimeout(session));
@@ -304,26 +244,7 @@ std::vector<CommandSpec> StatusCommands() {
        .examples = {"kvctl nodes", "kvctl nodes -o json"}},
       PingCommand(),
       LogLevelCommand(),
-      {.name = "wait",
-       .run = Wait,
-       .usage = "--ready [--nodes N] | --job ID | --key KEY [--value TEXT]",
-       .text = "return once the cluster is healthy, a job done, or a key there",
-       .more = "Looks at the cluster every 100 ms until --timeout. Then rc 12 if it is not\n"
-               "healthy, 5 if nobody answered. A job takes its time, unless --timeout is given:\n"
-               "rc 12 if it was aborted, or not done by then.\n"
-               "\n"
-               "--key waits until the key exists, has a --value, or is --absent. It waits\n"
-               "through outages, and has no time limit unless --timeout is given: rc 12 if it is\n"
-               "over. The private key of a certificate then goes directly after --cert FILE.",
-       .examples = {"kvctl wait --ready --nodes 3 --timeout 60s", "kvctl wait --job 1",
-                    "kvctl wait --key config/mode --value live --timeout 10m"},
-       .options = {{"ready", 0, "", "", "every node has its replicas, takes large writes"},
-                   {"nodes", 0, "N", "", "and there are at least N"},
-                   {"job", 0, "ID", "", "the job has ended", false, "JOB"},
-                   {"key", 0, "KEY", "", "the key exists"},
-                   {"value", 0, "TEXT", "", "with --key: it has this value"},
-                   {"absent", 0, "", "", "with --key: it does not exist"},
-                   kKeyEncoding}},
+      WaitCommand(),
   };
 }
 

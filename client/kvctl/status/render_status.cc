@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "client/kvctl/health/advice.h"
 #include "client/kvctl/health/preference.h"
+#include "client/kvctl/health/slow_node.h"
 #include "client/kvctl/status/render_standby.h"
 #include "common/bytes.h"
 
@@ -138,6 +139,10 @@ std::string StatusJson(const ClusterStatus& status, const Health& health, JobCou
     if (Reports(node) && node.load->disk_stalled) {
       object["stalled"].push_back(
           {{"node", Visible(node.name)}, {"cause", Visible(node.load->stall_cause)}});
+    }
+    if (IsSlow(node)) {
+      object["slow"].push_back(
+          {{"node", Visible(node.name)}, {"part", node.load->slowness->part_name()}});
     }
     if (node.maintenance_left == Duration::zero()) continue;
     object["maintenance"].push_back(

@@ -2,85 +2,24 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
-#include <functional>
 #include <future>
 #include <optional>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include "client/admin.h"
 #include "client/kvctl/health/health.h"
-#include "client/kvctl/health/node_texts.h"
 #include "client/kvctl/health/ownership.h"
+#include "client/kvctl/status/probing.h"
 
 namespace kvd::kvctl {
 namespace {
 
 using client::NodeStatus;
 
-// The time for several calls in a row.
-class CallBudget {
- public:
-  CallBudget(const Session& session, Duration limit)
-      : end_(std::chrono::steady_clock::now() +
-             std::min(session.TimeLeft().value_or(limit), limit)) {}
-
-  // A timeout of zero would mean "no limit".
-  [[nodiscard]] client::CallOptions Left() const {
-    return {.timeout = std::max<Duration>(end_ - std::chrono::steady_clock::now(),
-                                          std::chrono::milliseconds(1))};
-  }
-
- private:
-  std::chrono::steady_clock::time_point end_;
-};
-
-template <typename T>
-std::optional<T> IfAnswered(client::Result<T> result) {
-  if (!result.ok()) return std::nullopt;
-  return *std::move(result);
-}
-
-// Returns the client that has pinged; nullopt if there was no answer.
-std::optional<client::Client> PingAddress(const client::Options& options, const CallBudget& budget,
-                                          Probe& probe) {
-  auto at = client::Client::Open(options);
-  auto answer = at.ok() ? at->Ping(budget.Left()) : at.error();
-  if (!answer.ok()) {
-    probe.error = WithoutAddress(answer.error().message, probe.address);
-    probe.is_refused = answer.error().metadata.contains(client::kConnectionRefused);
-    probe.has_expired_certificate = answer.error().metadata.contains(client::kCertificateExpired);
-    return std::nullopt;
-  }
-  probe.answer = *std::move(answer);
-  return *std::move(at);
-}
-
 bool DropsLarge(const client::Client& at, const CallBudget& budget) {
   const auto answer = at.ProbeStatus({.is_padded = true}, budget.Left());
   return !answer.ok() && answer.error().kind == client::ErrorKind::kTimedOut;
-}
-
-// In parallel, so that a slow or silent node does not use up the time for the others.
-void ForEachAtOnce(size_t count, const std::function<void(size_t)>& ask) {
-  constexpr size_t kAtOnce = 64;  // Limits the open file descriptors.
-  for (size_t first = 0; first < count; first += kAtOnce) {
-    std::vector<std::future<void>> asked;  // The destructors wait for the answers.
-    for (size_t i = first; i < std::min(first + kAtOnce, count); ++i) {
-      asked.push_back(std::async(std::launch::async, ask, i));
-    }
-  }
-}
-
-// Each probe reads the TLS files anew. A pipe would be empty by then, or block.
-bool CanReadAgain(const std::optional<client::Tls>& tls) {
-  const auto is_pipe = [](const std::string& path) {
-    std::error_code ignored;
-    return std::filesystem::is_fifo(path, ignored);
-  };
-  return !tls || (!is_pipe(tls->ca_file) && !is_pipe(tls->cert_file) && !is_pipe(tls->key_file));
 }
 
 // Asks the absent nodes, or else the others, who they are and what they see.
@@ -178,20 +117,6 @@ Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope sco
     if (probe.status) AdoptLoads(*probe.status, survey.status);
   }
   return survey;
-}
-
-client::Result<client::ClusterStatus> CheckPaths(Session& session, const Stopwatch& begun) {
-  while (true) {
-    const Duration age = std::min<Duration>(begun.Elapsed(), std::chrono::seconds(10));
-    auto status = session.cluster().ProbeStatus({.check_paths = true}, {PollTimeout(session)});
-    if (!status.ok()) return status;
-    for (NodeStatus& node : status->nodes) {
-      if (node.large_ago > age) node.large_ago.reset();
-    }
-    if (UnprovenPeers(*status).empty() || age > std::chrono::seconds(2)) return status;
-    Rest(session, std::chrono::milliseconds(2) + age / 4);
-    if (session.IsOutOfTime()) return status;
-  }
 }
 
 void PingAll(const Session& session, Duration limit, std::vector<Probe>& probes) {

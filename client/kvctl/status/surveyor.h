@@ -20,10 +20,6 @@ namespace kvd::kvctl {
 [[nodiscard]] Survey TakeSurvey(Session& session, client::ClusterStatus status, CheckScope scope,
                                 Duration limit);
 
-// Has a node exchange a large message with each peer, and waits for that until 2 s after `begun`.
-// In its status, only the peers that have passed since `begun`, and within 10 s, have `large_ago`.
-client::Result<client::ClusterStatus> CheckPaths(Session& session, const Stopwatch& begun);
-
 // Pings the address of each of `probes`, all at once.
 void PingAll(const Session& session, Duration limit, std::vector<Probe>& probes);
 

@@ -255,14 +255,15 @@ class WatchRun {
   // the key has become something else meanwhile, the event of that change is still to come.
   Result<> RunCommandForLargeString(client::WatchEvent event) {
     const auto tick = [&] { return MustEnd() ? Result<>(NotDoneInTime()) : Ok(); };
-    const auto on_error = [&](const client::Error& error, Duration /*waited*/) -> Result<> {
-      if (!client::IsOutage(error)) return error;
+    const auto on_error = [&](const client::Error& error) {
       outage_.OnError(error);
       outage_.WarnIfDue();
-      Rest(session_, kWatchTick);
-      return tick();
+      return Ok();
     };
-    WholeKeyReader reader(session_, on_error, tick);
+    const auto on_wait = [&](std::string_view /*cause*/, Duration /*waited*/) { return tick(); };
+    const Retrier retrier(session_, {.pause = kWatchTick, .outlasts_timeout = true},
+                          {.on_error = on_error, .on_wait = on_wait});
+    WholeKeyReader reader(session_, retrier, tick);
     KVD_ASSIGN_OR_RETURN(std::optional<client::KeyRoot> whole, ReadLargeString(reader, event.key));
     if (!whole) return Ok();
     event.value = std::move(whole->value);
@@ -281,7 +282,7 @@ class WatchRun {
     for (client::WatchEvent& state : told_.Doubts()) {
       if (MustEnd()) return NotDoneInTime();
       auto read = session_.cluster().Get(state.key, {.timeout = std::chrono::seconds(1)});
-      if (!read.ok()) return client::IsOutage(read.error()) ? Ok() : Result<>(read.error());
+      if (!read.ok()) return IsTransient(read.error()) ? Ok() : Result<>(read.error());
       if (read->entry) {
         state.kind = client::WatchEvent::Kind::kPut;
         state.version = read->entry->version;

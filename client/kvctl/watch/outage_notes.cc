@@ -8,14 +8,6 @@
 
 namespace kvd::kvctl {
 
-bool IsFinalRefusal(const client::Error& error) {
-  return error.kind == client::ErrorKind::kBadRequest || error.reason == Reason::kBadRequest ||
-         error.reason == Reason::kKeyTooLarge || error.reason == Reason::kValueTooLarge ||
-         error.reason == Reason::kUnauthenticated || error.reason == Reason::kPermissionDenied ||
-         error.reason == Reason::kNodeTooOld || error.reason == Reason::kHistoryLost ||
-         error.reason == Reason::kWrongCluster || error.reason == Reason::kJobConflict;
-}
-
 void OutageNotes::OnError(const client::Error& error) {
   if (!outage_) outage_ = Outage{.cause = {}};
   outage_->cause = error.message;

@@ -14,10 +14,6 @@
 
 namespace kvd::kvctl {
 
-// Whether the same request would fail again until somebody changes it, the rules, the release or
-// the cluster.
-[[nodiscard]] bool IsFinalRefusal(const client::Error& error);
-
 class OutageNotes {
  public:
   // `subject` names the cluster in messages, such as "the target".

@@ -22,7 +22,7 @@ Result<std::optional<client::WatchUpdate>> PatientWatch::Next(Duration wait) {
   if (!next.ok()) {
     // A session that is not pinned waits for its cluster, or follows its endpoints to a new id.
     const bool may_pass = next.error().reason == Reason::kWrongCluster && !access_.cluster_id;
-    if (IsFinalRefusal(next.error()) && !may_pass) return next.error();
+    if (IsPermanent(next.error()) && !may_pass) return next.error();
     outage_.OnError(next.error());
     is_caught_up_ = false;
     since_events_.reset();

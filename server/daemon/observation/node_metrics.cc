@@ -202,6 +202,9 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
                   each.load->damaged);
     page.AddGauge("kvd_storage_stalled", "1 while the log, an applier or a reader is stalled.",
                   each.load->disk_stalled);
+    page.AddGauge("kvd_node_slow",
+                  "1 while the disk or the link of this node is much slower than its peers'.",
+                  each.load->slowness.has_value());
     page.AddGauge("kvd_partition_damaged_replicas", "Replicas here that are known to be damaged.",
                   each.load->damage.replicas.size());
     page.AddGauge("kvd_node_wall_clock_ahead_seconds",

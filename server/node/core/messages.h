@@ -7,12 +7,15 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "common/clock.h"
 #include "common/incident.h"
+#include "common/slowness.h"
 #include "common/types.h"
+#include "server/heartbeat/slowness_judge.h"
 #include "server/node/core/membership.h"
 #include "server/node/core/operation.h"
 #include "server/raft/messages.h"
@@ -133,6 +136,7 @@ struct Load {
   uint32_t standby_revision = 0;  // Of the stored topology. Of a node: the least of its shards.
   std::string stall_cause = {};   // As in kvd.v1.NodeLoad.
   std::vector<Incident> incidents = {};  // Only shard 0 reports them.
+  std::optional<Slowness> slowness = {};
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
@@ -185,6 +189,32 @@ struct OwnedPartition {
   friend bool operator==(const OwnedPartition&, const OwnedPartition&) = default;
 };
 
+// What nodes exchange to find out whether one of them is slow. See SlownessDetector and LinkMeter.
+struct SpeedReport {
+  heartbeat::Speed measured = {};
+  uint64_t received_per_second = 0;  // The replicated bytes that the shard gets from the receiver.
+  bool asks_for_probe = false;       // The receiver is to send a probe to a third node.
+  bool asks_for_series = false;      // That is to be a series of probes.
+
+  // If not 0, the heartbeat is a probe that was made at this time of the sender's clock, or the
+  // echo of the receiver's probe with this time. The transport pads both.
+  uint64_t probe = 0;
+  uint64_t echo = 0;
+  Duration echo_held{};       // How long ago the echoed probe arrived.
+  bool is_of_series = false;  // The heartbeat was sent at once, beside the regular ones.
+
+  bool is_only_slow = false;  // The sender is unfit to lead for no other reason than being slow.
+
+  // Takes over the probe and the echo of an older report that is replaced before it was sent.
+  void KeepProbesOf(const SpeedReport& older) {
+    if (probe == 0) probe = older.probe;
+    if (echo == 0) std::tie(echo, echo_held) = std::pair(older.echo, older.echo_held);
+    is_of_series = is_of_series || older.is_of_series;
+  }
+
+  friend bool operator==(const SpeedReport&, const SpeedReport&) = default;
+};
+
 struct Heartbeat {
   Shard shard = {};  // The sending shard. Raft heartbeats in the frame cover only its groups.
   std::optional<Duration> heard_ago;  // Time since the sender heard the receiver; nullopt: never.
@@ -233,6 +263,8 @@ struct Heartbeat {
   // All partitions that the sending shard owns and in which the receiver does not vote or is to
   // go, in their order. nullopt: no news.
   std::optional<std::vector<OwnedPartition>> owned = {};
+
+  std::optional<SpeedReport> speed = {};  // nullopt: the sender's release does not measure it.
 };
 
 // A point in a partition's log: after the entry at `index`, the partition's time was `time`.

@@ -37,6 +37,7 @@ struct DamageReport {
 // How well a replica would lead its group. Lower is better.
 enum class Fitness : uint8_t {
   kFit,
+  kOnSlowNode,
   kOnDamagedNode,
   kOnUnfitNode,  // Its disk is full or stalled, or it is about to stop.
   kDamaged,

@@ -13,6 +13,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/slowness.h"
 #include "server/node/core/key_lookup.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/outvoted.h"
@@ -99,6 +100,7 @@ using ShardRoutes = NoteRoutes<
     NoteRoute<MarkChanged, Receiver::kAllOthers, Delivery::kAtOnce>,
     NoteRoute<MarksStored, Receiver::kAllOthers, Delivery::kAtOnce>,
     NoteRoute<Stall, Receiver::kAllOthers, Delivery::kAtOnce>,
+    NoteRoute<Slowness, Receiver::kAllOthers, Delivery::kAtOnce>,
     NoteRoute<CutInUse, Receiver::kAllOthers, Delivery::kAfterTopology>,
     NoteRoute<SnapshotReleased, Receiver::kAllOthers, Delivery::kAfterTopology>,
     NoteRoute<KnownLeaders, Receiver::kFirst, Delivery::kAfterTopology>,

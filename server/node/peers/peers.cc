@@ -104,7 +104,9 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
     detector_.PeerHeardUs(peer, heartbeat->heard_ago, now);
     NoteRoundTrip(peer, it->second, *heartbeat, now);
     it->second.told.insert_or_assign(heartbeat->shard.index, *heartbeat);
-    for (auto& [shard, heartbeats] : it->second.overtaken) ++heartbeats;
+    // The heartbeats of a series of probes come too quickly to measure the silence of other shards.
+    const bool is_extra = heartbeat->speed && heartbeat->speed->is_of_series;
+    for (auto& [shard, heartbeats] : it->second.overtaken) heartbeats += is_extra ? 0 : 1;
     it->second.overtaken[heartbeat->shard.index] = 0;
     it->second.hears = heartbeat->hears;
     it->second.told_at = now;
@@ -229,6 +231,20 @@ bool Peers::IsFit(NodeId peer) const {
       it->second.told, [](const auto& each) { return each.second.draining || each.second.unfit; });
 }
 
+bool Peers::IsSlow(NodeId peer) const {
+  const auto it = peers_.find(peer);
+  return it != peers_.end() && std::ranges::any_of(it->second.told, [](const auto& each) {
+           return each.second.load.slowness.has_value();
+         });
+}
+
+bool Peers::IsOnlySlow(NodeId peer) const {
+  if (!IsSlow(peer) || !IsReachable(peer) || HasSilentShard(peers_.at(peer))) return false;
+  return std::ranges::all_of(peers_.at(peer).told, [](const auto& each) {
+    return !each.second.unfit || (each.second.speed && each.second.speed->is_only_slow);
+  });
+}
+
 // Counts heartbeats instead of time, so that a silence of the whole node or of its link does not
 // count. One shard may pause its heartbeats, for an interval per member, while the others do not.
 bool Peers::HasSilentShard(const Peer& peer) const {
@@ -241,6 +257,7 @@ bool Peers::HasSilentShard(const Peer& peer) const {
 
 Fitness Peers::FitnessOf(NodeId peer, PartitionId partition) const {
   if (MayLead(peer)) return Fitness::kFit;
+  if (IsOnlySlow(peer)) return Fitness::kOnSlowNode;
   if (!IsReachable(peer) || peers_.at(peer).told.empty()) return Fitness::kUnavailable;
   if (partition::IsBroken(partition::DamageRule::kFitnessOfNodesOnly)) return Fitness::kUnavailable;
   Fitness of_node = Fitness::kOnDamagedNode;
@@ -382,6 +399,7 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
     view.load->largest = std::max(view.load->largest, told.load.largest);
     view.load->disk_stalled = stalled || told.load.disk_stalled;
     if (view.load->stall_cause.empty()) view.load->stall_cause = told.load.stall_cause;
+    if (!view.load->slowness) view.load->slowness = told.load.slowness;
     const bool are_all_heard = it->second.told.size() == told.shard.count;
     view.load->standby_revision =
         are_all_heard ? std::min(view.load->standby_revision, told.load.standby_revision) : 0;

@@ -81,6 +81,17 @@ class Peers {
   // if one of its shards is silent.
   [[nodiscard]] bool IsFit(NodeId peer) const;
 
+  // Whether `peer` reports that it is slow; see SlownessDetector.
+  [[nodiscard]] bool IsSlow(NodeId peer) const;
+
+  // Whether `peer` is reachable, and would be fit to lead if it were not slow.
+  [[nodiscard]] bool IsOnlySlow(NodeId peer) const;
+
+  // The latest heartbeat of each shard of `peer` that this shard hears. REQUIRES: it is a member.
+  [[nodiscard]] const std::map<uint32_t, Heartbeat>& HeartbeatsOf(NodeId peer) const {
+    return peers_.at(peer).told;
+  }
+
   // The shard count that `peer` reported; 1 if unknown.
   [[nodiscard]] uint32_t ShardsOf(NodeId peer) const;
 

@@ -6,6 +6,20 @@
 
 namespace kvd::node {
 
+bool CanTakeOverAtOnce(const LocalReplica& leader, NodeId node, Instant now) {
+  const raft::Replica& raft = leader.raft();
+  // A new leader would begin a running transfer again. In a joint configuration it would lose
+  // its election, because it lacks the entry that ends the change.
+  if (!raft.IsServing() || raft.PinnedAfter(now) || raft.configuration().IsJoint()) return false;
+  const std::vector<raft::ReplicaDescriptor>& voters = raft.configuration().voters;
+  const auto voter = std::ranges::find(voters, node, &raft::ReplicaDescriptor::node);
+  if (voter == voters.end()) return false;
+  // Writes wait while the new leader catches up, so it must have little left to do.
+  const auto progress = raft.ProgressOf(voter->id);
+  return progress && progress->active && progress->sent >= raft.commit() &&
+         progress->match + kInFlightEntries >= raft.last();
+}
+
 void LeaderSelection::SetRoundTrips(std::map<NodeId, Duration> round_trips) {
   round_trips_ = std::move(round_trips);
   Duration longest{};
@@ -58,18 +72,13 @@ void LeaderSelection::GiveAway(const IsFitter& is_fitter, Instant now) {
 void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
   for (const auto& [partition, replica] : replicas_->all()) {
     const raft::Replica& raft = replica.raft();
-    // A new leader would begin a running transfer again. In a joint configuration it would lose
-    // its election, because it lacks the entry that ends the change.
-    if (!raft.IsServing() || raft.PinnedAfter(now) || raft.configuration().IsJoint()) continue;
+    if (!raft.IsServing()) continue;
     const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();
     const auto first = std::ranges::find_if(ranked, [&](const raft::ReplicaDescriptor& voter) {
       return voter.node == raft.self().node || may_lead(voter.node);
     });
     if (first == ranked.end() || first->node == raft.self().node) continue;
-    // Writes wait while the new leader catches up, so it must have little left to do.
-    const auto progress = raft.ProgressOf(first->id);
-    if (!progress || !progress->active || progress->sent < raft.commit()) continue;
-    if (progress->match + kInFlightEntries < raft.last()) continue;
+    if (!CanTakeOverAtOnce(replica, first->node, now)) continue;
     (void)replicas_->Transfer(partition, first->id, now);
   }
 }

@@ -17,6 +17,9 @@
 
 namespace kvd::node {
 
+// Whether `leader` can transfer its group to the voter on `node` without holding writes up.
+[[nodiscard]] bool CanTakeOverAtOnce(const LocalReplica& leader, NodeId node, Instant now);
+
 // `may_lead` tells whether a node is fit to lead. All methods REQUIRE that the cluster is founded.
 class LeaderSelection {
  public:

@@ -39,7 +39,8 @@ bool Leadership::IsFit(Instant now) const {
 Fitness Leadership::OwnFitness(Instant now) const {
   if (is_draining() || disk_.headroom().full || stalls_.IsStalled(now))
     return Fitness::kOnUnfitNode;
-  return damage_.is_found() ? Fitness::kOnDamagedNode : Fitness::kFit;
+  if (damage_.is_found()) return Fitness::kOnDamagedNode;
+  return slowness_.verdict() ? Fitness::kOnSlowNode : Fitness::kFit;
 }
 
 IsAlive Leadership::Campaigners(Instant now) const {
@@ -50,15 +51,28 @@ IsAlive Leadership::Campaigners(Instant now) const {
 
 void Leadership::HandOver(Instant now) {
   for (const NodeId peer : peers_->ids()) NoteFitness(peer, peers_->MayLead(peer), now);
-  if (!IsFit(now)) {
-    const auto is_fitter = [this, own = OwnFitness(now)](NodeId id, const LocalReplica& leader) {
-      return peers_->FitnessOf(id, leader.partition()) < FitnessOf(leader.soundness(), own);
-    };
-    return selection_.GiveAway(is_fitter, now);
-  }
+  if (!IsFit(now)) return GiveAway(now);
   if (now < hand_back_at_) return;
   hand_back_at_ = now + (now < settles_until_ ? kSettlingStep : hand_back_every_);
   selection_.HandBack([this, now](NodeId id) { return MayHandBackTo(id, now); }, now);
+}
+
+void Leadership::GiveAway(Instant now) {
+  // A slow node would pass a partition on, so it gets only those that no fit node can take now.
+  const bool is_slow = IsOnlySlow(now);
+  if (is_slow ||
+      std::ranges::any_of(peers_->ids(), [this](NodeId id) { return peers_->IsOnlySlow(id); })) {
+    const auto is_ready = [this, now](NodeId id, const LocalReplica& leader) {
+      return peers_->MayLead(id) && CanTakeOverAtOnce(leader, id, now);
+    };
+    selection_.GiveAway(is_ready, now);
+  }
+  // A slow node can still write, which is better than waiting for a successor that is far behind.
+  if (is_slow) return;
+  const auto is_fitter = [this, own = OwnFitness(now)](NodeId id, const LocalReplica& leader) {
+    return peers_->FitnessOf(id, leader.partition()) < FitnessOf(leader.soundness(), own);
+  };
+  selection_.GiveAway(is_fitter, now);
 }
 
 bool Leadership::MayHandBackTo(NodeId peer, Instant now) const {
@@ -75,7 +89,8 @@ void Leadership::NoteFitness(NodeId peer, bool is_fit, Instant now) {
 
 bool Leadership::HasHandedOver() const {
   if (!replicas_ || replicas_->CountLed() == 0) return true;
-  return std::ranges::none_of(peers_->ids(), [this](NodeId id) { return peers_->MayLead(id); });
+  return std::ranges::none_of(
+      peers_->ids(), [this](NodeId id) { return peers_->MayLead(id) || peers_->IsOnlySlow(id); });
 }
 
 void Leadership::OnHealth(const heartbeat::HealthChange& change, Instant now) {

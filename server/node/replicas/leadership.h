@@ -1,7 +1,8 @@
 // Decides which of its partitions this node leads. A node that is draining, or whose disk is full,
 // stalled or damaged, is unfit to lead: it hands each partition over to a replica of better
-// Fitness, and campaigns last. A fit node hands a partition over only to a node that the ring
-// prefers and that has been up for a while.
+// Fitness, and campaigns last. So does a slow node, but it is the first choice among the unfit. A
+// fit node hands a partition over only to a node that the ring prefers and that has been up for a
+// while.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -20,6 +21,7 @@
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/leader_selection.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/replicas/slowness_detector.h"
 #include "server/node/replicas/stall_detector.h"
 
 namespace kvd::node {
@@ -29,7 +31,7 @@ class Leadership {
   Leadership(heartbeat::Handback::Options handback, const ReplicaOptions& options,
              const Context& context, const std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
-             const StallDetector& stalls)
+             const StallDetector& stalls, const SlownessDetector& slowness)
       : hand_back_every_(options.rebalance_every),
         context_(context),
         peers_(peers),
@@ -37,6 +39,7 @@ class Leadership {
         disk_(disk),
         damage_(damage),
         stalls_(stalls),
+        slowness_(slowness),
         selection_(options.rank_delay, replicas),
         handback_(handback),
         preferred_handback_(handback) {}
@@ -56,6 +59,9 @@ class Leadership {
   }
 
   [[nodiscard]] bool IsFit(Instant now) const;
+  [[nodiscard]] bool IsOnlySlow(Instant now) const {
+    return OwnFitness(now) == Fitness::kOnSlowNode;
+  }
 
   // Sets the round-trip times to the peers. REQUIRES: the cluster is founded.
   void SetRoundTrips(std::map<NodeId, Duration> round_trips) {
@@ -81,9 +87,10 @@ class Leadership {
 
  private:
   // Selects the nodes that take turns to campaign: reachable peers, and this node unless it is
-  // draining or its disk is full, stalled or damaged. In that case it campaigns after the others.
+  // unfit to lead. In that case it campaigns after the others.
   [[nodiscard]] IsAlive Campaigners(Instant now) const;
   [[nodiscard]] Fitness OwnFitness(Instant now) const;
+  void GiveAway(Instant now);
   [[nodiscard]] bool MayHandBackTo(NodeId peer, Instant now) const;
   void NoteFitness(NodeId peer, bool is_fit, Instant now);
 
@@ -94,6 +101,7 @@ class Leadership {
   const DiskSpace& disk_;
   const Damage& damage_;
   const StallDetector& stalls_;
+  const SlownessDetector& slowness_;
   LeaderSelection selection_;
   heartbeat::Handback handback_;
   // A preferred node takes all partitions with it. It therefore also waits, longer each time, after

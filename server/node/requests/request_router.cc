@@ -66,10 +66,16 @@ bool IsStepOfCommit(const Operation& operation) {
                                std::holds_alternative<partition::Finish>(errand->step));
 }
 
-// The Redis port sets no timeouts, and its many keys may have to come from the disk.
+// The Redis port sets no timeouts, and its many keys may have to come from the disk. Large values
+// may have to cross a slow link several times. A write that cannot make progress does not use up
+// that time: it is refused without a majority, and see WriteExecutor::OnOwnershipLost().
 Duration DefaultBudget(const Operation& operation, const RequestLimits& limits) {
   constexpr size_t kKeysPerBudget = 2 * kMaxItems;
-  return limits.request_default * static_cast<int64_t>(1 + CountItems(operation) / kKeysPerBudget);
+  constexpr size_t kBytesPerBudget = 128U << 10U;
+  size_t bytes = 0;
+  for (const KeyWrite& write : WritesOf(operation)) bytes += write.value.size();
+  const size_t budgets = 1 + CountItems(operation) / kKeysPerBudget + bytes / kBytesPerBudget;
+  return limits.request_default * static_cast<int64_t>(budgets);
 }
 
 // During a pause of this node the caller may have given up, and written newer values at another.

@@ -18,6 +18,9 @@ namespace {
 
 constexpr std::string_view kOwnerLost = "an owner was lost while it worked on this";
 
+// A write of this size may take long to replicate, and gets more time if it has no timeout.
+constexpr size_t kLargeWriteBytes = 128U << 10U;
+
 Refusal IdReused(PartitionId partition) {
   return RefusalOf(Reason::kRequestIdReused, partition,
                    "the request id was used before, for another operation; not written: every "
@@ -38,6 +41,14 @@ uint32_t DigestWithRanges(const Command& command) {
   for (const RangeCheck& check : command.ranges)
     digest = static_cast<uint32_t>(Hash64(EncodeStamp(check)) + uint64_t{31} * digest) | 1U;
   return digest;
+}
+
+bool IsRepetitionOf(const Command& command, const Request& earlier) {
+  const RequestId* id = earlier.id();
+  if (id == nullptr) return false;
+  const Command& first = std::get<Command>(earlier.operation);
+  return id->client == command.id->client && id->sequence == command.id->sequence &&
+         id->base == command.id->base && first.purpose == command.purpose && !first.is_transaction;
 }
 
 struct ToResult {
@@ -85,7 +96,27 @@ void WriteExecutor::Execute(Ticket ticket, Request& request) {
   if (!locks_.empty() && locks_.IsInTheWay(request.partition, command.mutation.writes)) {
     return AwaitLock(ticket, /*vote=*/0);
   }
-  if (Stamp(ticket, request)) Propose(ticket, request, command);
+  if (Stamp(ticket, request) && !JoinEarlierAttempt(ticket, request)) {
+    Propose(ticket, request, command);
+  }
+}
+
+// Clients repeat a write that takes long. A second entry for a large one would double the load of
+// the slow link that delays the first, so the repetition waits for the outcome of that entry.
+bool WriteExecutor::JoinEarlierAttempt(Ticket ticket, Request& request) {
+  const Command& command = std::get<Command>(request.operation);
+  if (!command.id || request.bytes < kLargeWriteBytes) return false;
+  const Term term = replicas_->Find(request.partition)->term();
+  auto& writes = pending_[request.partition].writes;
+  const auto earlier = std::ranges::find_if(writes, [&](const auto& each) {
+    const Request* other = router_.table().Find(each.second.ticket);
+    return each.second.term == term && other != nullptr && IsRepetitionOf(command, *other);
+  });
+  if (earlier == writes.end()) return false;
+  request.entry = earlier->first;
+  writes.emplace(request.entry, Pending::Proposed{term, ticket});
+  router_.table().Move(ticket, Stage::kLog, context_.now);
+  return true;
 }
 
 void WriteExecutor::AwaitLock(Ticket ticket, Index vote) {
@@ -269,6 +300,24 @@ std::string WriteExecutor::EncodeForLog(Command& command, PartitionId partition)
   std::string payload = partition::EncodeCommand(command);
   command.id->base = issued;
   return payload;
+}
+
+void WriteExecutor::OnOwnershipLost(PartitionId partition, Duration timeout) {
+  const auto pending = pending_.find(partition);
+  if (pending == pending_.end()) return;
+  RequestTable& table = router_.table();
+  const Instant deadline = context_.now + timeout;
+  for (const auto& [index, proposed] : pending->second.writes) {
+    Request* request = table.Find(proposed.ticket);
+    if (request == nullptr || request->deadline <= deadline) continue;
+    // A forward does not say who chose its timeout. Its sender tries again if it has time left.
+    const bool is_large_forward = request->is_forward() && request->bytes >= kLargeWriteBytes;
+    if (request->has_own_timeout && !is_large_forward) continue;
+    table.ClearDeadline(proposed.ticket);
+    request->deadline = deadline;
+    request->budget = deadline - request->accepted;
+    table.RestoreDeadline(proposed.ticket);
+  }
 }
 
 void WriteExecutor::OnApplied(const partition::Applied& applied) {

@@ -67,6 +67,10 @@ class WriteExecutor final : public Executor {
   // entry's outcome. Returns the entry's index, or 0 if the request was refused or waits.
   [[nodiscard]] Index Decide(Ticket ticket, partition::Decide decide, partition::Mutation items);
 
+  // The entries of the partition make no more progress here. Writes without a timeout of their own
+  // then wait at most `timeout` for their outcome, however much time their size has earned them.
+  void OnOwnershipLost(PartitionId partition, Duration timeout);
+
   void OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot);
 
@@ -81,11 +85,12 @@ class WriteExecutor final : public Executor {
       Ticket ticket;
     };
 
-    absl::btree_multimap<Index, Proposed> writes;  // By log index; one write per index and term.
+    absl::btree_multimap<Index, Proposed> writes;  // By log index.
     Term applied_term = 0;                         // The term of the last applied entry.
   };
 
   [[nodiscard]] bool Stamp(Ticket ticket, Request& request);
+  [[nodiscard]] bool JoinEarlierAttempt(Ticket ticket, Request& request);
   Index Propose(Ticket ticket, Request& request, Command& entry);
   [[nodiscard]] bool NeedsProbe(const KeyWrite& write) const;
   // The position of the first write at or after `from` that needs a probe; writes.size() if none.

@@ -394,6 +394,9 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     for (const Incident& each : node.load->incidents) {
       each.ToMessage(*status.mutable_load()->add_incidents());
     }
+    if (const auto& why = node.load->slowness) {
+      why->ToMessage(*status.mutable_load()->mutable_slowness());
+    }
     WriteDamage(node.load->damage, *status.mutable_load());
     if (node.load->locks != node::LockLoad())
       WriteLocks(node.load->locks, *status.mutable_load()->mutable_locks());

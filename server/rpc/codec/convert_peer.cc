@@ -139,6 +139,43 @@ void Write(const std::vector<node::OwnedPartition>& in, peer_pb::Heartbeat::Owne
   }
 }
 
+Duration SpeedTimeFrom(uint64_t us) {
+  constexpr uint64_t kHour = 3600ULL * 1'000'000;  // A bogus time must not overflow.
+  return std::chrono::microseconds(std::min(us, kHour));
+}
+
+uint64_t SpeedTimeTo(Duration time) {
+  return static_cast<uint64_t>(std::max(time, Duration::zero()) / std::chrono::microseconds(1));
+}
+
+node::SpeedReport Read(const peer_pb::Heartbeat::Speed& in) {
+  node::SpeedReport out{.received_per_second = in.received_per_second(),
+                        .asks_for_probe = in.asks_for_probe(),
+                        .asks_for_series = in.asks_for_series(),
+                        .probe = in.probe(),
+                        .echo = in.echo(),
+                        .echo_held = SpeedTimeFrom(in.echo_held_us()),
+                        .is_of_series = in.is_of_series(),
+                        .is_only_slow = in.is_only_slow()};
+  if (in.has_log_write_us()) out.measured.log_write = SpeedTimeFrom(in.log_write_us());
+  if (in.has_probe_us()) out.measured.probe = SpeedTimeFrom(in.probe_us());
+  return out;
+}
+
+void Write(const node::SpeedReport& in, peer_pb::Heartbeat::Speed& out) {
+  if (in.measured.log_write) out.set_log_write_us(SpeedTimeTo(*in.measured.log_write));
+  if (in.measured.probe) out.set_probe_us(SpeedTimeTo(*in.measured.probe));
+  out.set_received_per_second(in.received_per_second);
+  out.set_asks_for_probe(in.asks_for_probe);
+  out.set_asks_for_series(in.asks_for_series);
+  out.set_is_of_series(in.is_of_series);
+  out.set_probe(in.probe);
+  out.set_echo(in.echo);
+  out.set_echo_held_us(SpeedTimeTo(in.echo_held));
+  if (in.probe != 0 || in.echo != 0) out.mutable_padding()->resize(heartbeat::kProbeBytes);
+  out.set_is_only_slow(in.is_only_slow);
+}
+
 std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   const auto shard = ReadShard(in);
   if (!shard) return std::nullopt;
@@ -201,6 +238,8 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.disk_delay = FromMilliseconds(in.disk_delay_ms());
   out.data_delay = FromMilliseconds(in.data_delay_ms());
   if (in.has_owned()) out.owned = Read(in.owned());
+  if (in.has_slowness()) out.load.slowness = Slowness::FromMessage(in.slowness());
+  if (in.has_speed()) out.speed = Read(in.speed());
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -270,6 +309,8 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_disk_delay_ms(ToMilliseconds(in.disk_delay));
   out.set_data_delay_ms(ToMilliseconds(in.data_delay));
   if (in.owned) Write(*in.owned, *out.mutable_owned());
+  if (in.load.slowness) in.load.slowness->ToMessage(*out.mutable_slowness());
+  if (in.speed) Write(*in.speed, *out.mutable_speed());
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();

@@ -125,6 +125,10 @@ void FrameQueue::AddMembership(node::Membership& from) {
 // with it. It is cleared if older Raft messages of the same shard are still queued.
 void FrameQueue::TakeNewer(node::Heartbeat heartbeat) {
   const node::Shard shard = heartbeat.shard;
+  const auto older = heartbeats_.find(shard.index);
+  if (older != heartbeats_.end() && older->second.speed && heartbeat.speed) {
+    heartbeat.speed->KeepProbesOf(*older->second.speed);
+  }
   if (std::ranges::any_of(raft_, [&](const node::GroupMessage& message) {
         return shard.Holds(PartitionOf(message.group));
       })) {
@@ -175,10 +179,14 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame&& frame) {
   return refused;
 }
 
+bool FrameQueue::empty() const {
+  return queued_bytes_ == 0 && heartbeats_.empty() && membership_.empty() && cuts_.empty() &&
+         released_.empty() && roll_calls_.empty() && raft_.empty() && chunks_.empty();
+}
+
 std::optional<node::Frame> FrameQueue::Take() {
   std::optional<node::Frame> taken;  // Built in place, because a frame is costly to move.
-  if (queued_bytes_ == 0 && heartbeats_.empty() && membership_.empty() && cuts_.empty() &&
-      released_.empty() && roll_calls_.empty() && raft_.empty() && chunks_.empty()) {
+  if (empty()) {
     reply_now_ = false;
     return taken;
   }

@@ -1,5 +1,5 @@
-// A bounded queue of the messages for one peer that accumulate while a frame is being sent. It cuts
-// them into small frames, so that a heartbeat waits for at most one small frame.
+// A bounded queue of the messages for one peer that accumulate while a frame is being sent. It
+// divides them among frames of a limited size, but never divides a message; see multiplexer.h.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -36,6 +36,10 @@ class FrameQueue {
 
   // The next frame; nullopt if nothing is queued.
   [[nodiscard]] std::optional<node::Frame> Take();
+
+  [[nodiscard]] bool empty() const;
+  [[nodiscard]] const std::deque<node::GroupMessage>& raft() const { return raft_; }
+  [[nodiscard]] const std::deque<node::Forward>& forwards() const { return forwards_; }
 
  private:
   [[nodiscard]] bool ReserveSpace(uint64_t bytes);

@@ -4,6 +4,7 @@
 
 #include "server/rpc/codec/convert.h"
 #include "server/runtime/effect_lock.h"
+#include "server/runtime/steady_clock.h"
 
 namespace kvd::rpc {
 namespace {
@@ -29,8 +30,7 @@ Link::Link(std::shared_ptr<LinkListener> listener, EventLoop& loop)
     : listener_(std::move(listener)),
       loop_(loop),
       serial_(++links_created),
-      always_reads_on_(listener_->HasSeveralShards()),
-      queue_(FrameQueue::Options{}) {}
+      always_reads_on_(listener_->HasSeveralShards()) {}
 
 std::vector<uint64_t> Link::Queue(node::Frame&& frame) {
   runtime::EffectLock lock(&mu_);
@@ -49,26 +49,30 @@ void Link::Flush() {
   loop_.PostAtOnce([this] { WriteNext(); });  // `busy_` keeps the link alive.
 }
 
-std::optional<node::Frame> Link::TakeQueued() {
+Multiplexer::Outgoing Link::TakeQueued(bool& must_end) {
+  const Instant now = runtime::SteadyClock().Now();
   runtime::EffectLock lock(&mu_);
-  std::optional<node::Frame> next = ended_ ? std::nullopt : queue_.Take();
-  sending_ = next.has_value();
+  must_end = queue_.HasOutdatedForwards(now);
+  Multiplexer::Outgoing next = ended_ || must_end ? Multiplexer::Outgoing() : queue_.Take(now);
+  sending_ = !next.empty();
   return next;
 }
 
 // Writes the next queued frame. REQUIRES: the caller has set `sending_`, so it is the only writer.
 void Link::WriteNext() {
-  std::optional<node::Frame> next = TakeQueued();
-  if (!next) return Release();
-  next->log = listener_->LogNow();
+  bool must_end = false;
+  Multiplexer::Outgoing next = TakeQueued(must_end);
+  if (must_end) Cancel();
+  if (next.empty()) return Release();
+  if (next.frame) next.frame->log = listener_->LogNow();
   peer_pb::Frame& frame = writing_.Renew();
-  rpc::Write(*std::move(next), frame);
+  next.MoveTo(frame);
   StartWrite(frame, &written_);
 }
 
 bool Link::IsSending() {
   runtime::EffectLock lock(&mu_);
-  return sending_ && !ended_;
+  return (sending_ || queue_.HasBulk()) && !ended_;
 }
 
 void Link::Cancel() {
@@ -107,16 +111,22 @@ void Link::Opened(bool ok) {
 }
 
 void Link::Deliver() {
-  const size_t bytes = sizeof(node::Frame) + reading_.frame().ByteSizeLong();
-  std::optional<node::Frame> frame = Take(reading_.frame());
-  if (frame && ReadAhead::ShowsSeveralShards(*frame)) always_reads_on_ = true;
-  const bool is_busy = frame && (always_reads_on_ || ReadAhead::IsOfBusyPeer(*frame));
-  bool reads_on = false;
+  const Instant now = runtime::SteadyClock().Now();
+  peer_pb::Frame& wire = reading_.frame();
+  FragmentAssembler::Incoming in = assembler_.Take(wire, now);
+  const size_t bytes = sizeof(node::Frame) + in.bytes;
+  if (in.frame && ReadAhead::ShowsSeveralShards(*in.frame)) always_reads_on_ = true;
+  const bool is_busy = in.frame && (always_reads_on_ || !wire.fragment().empty() ||
+                                    ReadAhead::IsOfBusyPeer(*in.frame));
+  bool has_more_to_write = false;
+  bool reads_on = true;
   {
     runtime::EffectLock lock(&mu_);
-    reads_on = read_ahead_.OnRead(bytes, is_busy);
+    has_more_to_write = queue_.OnRead(wire, now);
+    if (in.is_for_node) reads_on = read_ahead_.OnRead(bytes, is_busy);
   }
-  listener_->OnFrame(self_, std::move(frame), ReadToken(self_, bytes));
+  if (has_more_to_write) Flush();
+  if (in.is_for_node) listener_->OnFrame(self_, std::move(in.frame), ReadToken(self_, bytes));
   if (reads_on) ReadNext();
 }
 

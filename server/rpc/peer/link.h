@@ -1,6 +1,6 @@
 // One stream between two members, whichever side opened it. One write is in flight at a time, and
-// the messages queued behind it become the next frame. It reads only a little ahead of the node
-// (read_ahead.h), so a busy node slows its peers down instead of filling its memory.
+// the messages queued behind it become the next frame (multiplexer.h). It reads only a little ahead
+// of the node (read_ahead.h), so a busy node slows its peers down instead of filling its memory.
 //
 // The stream ends once, when a read fails. Nothing is written after that.
 //
@@ -22,7 +22,8 @@
 #include "kvd/peer/v1/peer.grpc.pb.h"
 #include "server/node/core/messages.h"
 #include "server/rpc/codec/wire_frame.h"
-#include "server/rpc/peer/frame_queue.h"
+#include "server/rpc/peer/fragment_assembler.h"
+#include "server/rpc/peer/multiplexer.h"
 #include "server/rpc/peer/read_ahead.h"
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
@@ -119,7 +120,7 @@ class Link {
   void Deliver() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool WillReadAgain() ABSL_LOCKS_EXCLUDED(mu_);
   void Handled(size_t bytes) ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] std::optional<node::Frame> TakeQueued() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] Multiplexer::Outgoing TakeQueued(bool& must_end) ABSL_LOCKS_EXCLUDED(mu_);
   void WriteNext();
   void Written(bool ok);
   void Release() ABSL_LOCKS_EXCLUDED(mu_);
@@ -133,9 +134,10 @@ class Link {
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag finished_{[this](bool) { Done(); }};
   WireFrame reading_;
+  FragmentAssembler assembler_;  // Confined to the loop.
   WireFrame writing_;
   absl::Mutex mu_;
-  FrameQueue queue_ ABSL_GUARDED_BY(mu_);
+  Multiplexer queue_ ABSL_GUARDED_BY(mu_);
   ReadAhead read_ahead_ ABSL_GUARDED_BY(mu_);
   bool sending_ ABSL_GUARDED_BY(mu_) = false;
   int busy_ ABSL_GUARDED_BY(mu_) = 0;  // Writes and cancels in progress; StartEnd() waits for 0.

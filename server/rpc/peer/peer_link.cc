@@ -6,6 +6,17 @@
 #include "server/runtime/effect_lock.h"
 
 namespace kvd::rpc {
+namespace {
+
+// An empty frame is a sign of life, and each shard has a failure detector of its own.
+std::map<uint32_t, node::Frame> PartsForShards(node::Frame&& frame, uint32_t shards) {
+  if (!frame.empty()) return node::Split(std::move(frame), shards);
+  std::map<uint32_t, node::Frame> parts;
+  for (uint32_t shard = 0; shard < shards; ++shard) parts.emplace(shard, frame);
+  return parts;
+}
+
+}  // namespace
 
 PeerLink::PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger,
                    OnForwards on_forwards)
@@ -151,7 +162,7 @@ void PeerLink::PostFrame(uint64_t link_number, node::Frame&& frame, ReadToken to
     std::map<uint32_t, node::Frame> parts;
   };
   const auto received = std::make_shared<Received>(
-      Received{std::move(token), node::Split(std::move(frame), runtime_.shards())});
+      Received{std::move(token), PartsForShards(std::move(frame), runtime_.shards())});
   for (auto& entry : received->parts) {
     runtime_.Post(entry.first,
                   [this, link_number, received, &entry](node::Node& node, Instant now) {

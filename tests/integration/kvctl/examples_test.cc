@@ -140,6 +140,7 @@ const std::vector<Step>& Watches() {
 const std::vector<Step>& Looks() {
   static const std::vector<Step> steps = {
       {"kvctl wait --ready --nodes 3 --timeout 60s"},
+      {"kvctl wait --can-stop n2 --timeout 60s"},
       {"kvctl status"},
       {"kvctl status --watch"},
       {"kvctl top"},
@@ -161,6 +162,9 @@ const std::vector<Step>& Looks() {
       {"kvctl log-level n2 debug"},
       {"kvctl maintenance n2 --for 2h"},
       {"kvctl maintenance n2 --end"},
+      // Here ssh fails. rolling_test.py has commands that restart nodes.
+      {"kvctl rolling -- ssh root@{host} systemctl restart kvd@{node}", /*code=*/1},
+      {"kvctl rolling n2 --node-timeout 1h -- ssh root@{host} shutdown -r +1", /*code=*/1},
       {"kvctl prefer n1"},
       {"kvctl prefer --zone east --plan", /*code=*/3},  // These nodes have no zones.
       {"kvctl prefer --none"},
@@ -237,6 +241,7 @@ class ExamplesTest : public ::testing::Test {
     std::filesystem::create_directory(folder_.path() / "bin");
     std::filesystem::create_symlink(KvctlBinary(), folder_.path() / "bin" / "kvctl");
     std::filesystem::create_symlink(KvdBinary(), folder_.path() / "bin" / "kvd");
+    std::filesystem::create_symlink("/bin/false", folder_.path() / "bin" / "ssh");
     WriteWholeFile(folder_.path() / "cat.jpg", "meow");
     WriteWholeFile(folder_.path() / "puts.txt", "put a 1\nput b 2\nput c 3\n");
   }

@@ -5,6 +5,7 @@
 // A link is an ordered stream in each direction, like TCP: what is sent arrives in order, late, or
 // not at all once the link has broken. Each end learns of the break by itself, behind what still
 // arrives. A link belongs to two processes: a restarted one has new links.
+// Fragments (server/rpc/peer/multiplexer.h) are not modelled, so no message passes bulk data.
 //
 // Threading: one world, one thread.
 #pragma once

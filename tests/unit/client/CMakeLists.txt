@@ -46,12 +46,12 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/bulk_writer_test.cc
           kvctl/copy_claim_test.cc kvctl/crowding_test.cc kvctl/policy_editor_test.cc
           kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
-          kvctl/incident_checks_test.cc
+          kvctl/incident_checks_test.cc kvctl/verdicts_test.cc
           kvctl/layout_test.cc kvctl/manual_test.cc kvctl/progress_test.cc
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc
           kvctl/render_ring_test.cc kvctl/render_status_test.cc kvctl/render_top_test.cc
           kvctl/run_bench_test.cc kvctl/run_change_test.cc kvctl/run_context_test.cc
-          kvctl/run_folder_test.cc
+          kvctl/rolling_test.cc kvctl/run_folder_test.cc
           kvctl/run_backup_test.cc kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
           kvctl/policy_restore_test.cc kvctl/run_old_node_test.cc kvctl/run_restore_test.cc
           kvctl/run_range_test.cc kvctl/run_transfer_test.cc kvctl/run_write_test.cc
@@ -59,5 +59,6 @@ kvd_test(kvctl_test EXCEPTIONS
           kvctl/told_keys_test.cc kvctl/comparison_test.cc kvctl/run_verify_test.cc
           kvctl/undo_journal_test.cc kvctl/run_undo_test.cc kvctl/undo_plan_test.cc
           kvctl/update_file_test.cc kvctl/log_order_test.cc
+          kvctl/known_members_test.cc kvctl/retrier_test.cc
   DEPS kvd::kvctl kvd::version kvd_fake_cluster kvd_proto kvd_test_support
        nlohmann_json::nlohmann_json)

@@ -85,6 +85,55 @@ func (NodeState) EnumDescriptor() ([]byte, []int) {
 	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{0}
 }
 
+type Slowness_Part int32
+
+const (
+	Slowness_PART_UNSPECIFIED Slowness_Part = 0
+	Slowness_PART_DISK        Slowness_Part = 1 // The times are those of a write to the log.
+	Slowness_PART_LINK        Slowness_Part = 2 // The times are those of 32 KiB to a peer and back, without the distance.
+)
+
+// Enum value maps for Slowness_Part.
+var (
+	Slowness_Part_name = map[int32]string{
+		0: "PART_UNSPECIFIED",
+		1: "PART_DISK",
+		2: "PART_LINK",
+	}
+	Slowness_Part_value = map[string]int32{
+		"PART_UNSPECIFIED": 0,
+		"PART_DISK":        1,
+		"PART_LINK":        2,
+	}
+)
+
+func (x Slowness_Part) Enum() *Slowness_Part {
+	p := new(Slowness_Part)
+	*p = x
+	return p
+}
+
+func (x Slowness_Part) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Slowness_Part) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvd_goclient_cluster_proto_enumTypes[1].Descriptor()
+}
+
+func (Slowness_Part) Type() protoreflect.EnumType {
+	return &file_kvd_goclient_cluster_proto_enumTypes[1]
+}
+
+func (x Slowness_Part) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Slowness_Part.Descriptor instead.
+func (Slowness_Part) EnumDescriptor() ([]byte, []int) {
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9, 0}
+}
+
 type Incident_Kind int32
 
 const (
@@ -136,11 +185,11 @@ func (x Incident_Kind) String() string {
 }
 
 func (Incident_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvd_goclient_cluster_proto_enumTypes[1].Descriptor()
+	return file_kvd_goclient_cluster_proto_enumTypes[2].Descriptor()
 }
 
 func (Incident_Kind) Type() protoreflect.EnumType {
-	return &file_kvd_goclient_cluster_proto_enumTypes[1]
+	return &file_kvd_goclient_cluster_proto_enumTypes[2]
 }
 
 func (x Incident_Kind) Number() protoreflect.EnumNumber {
@@ -149,7 +198,7 @@ func (x Incident_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Incident_Kind.Descriptor instead.
 func (Incident_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9, 0}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10, 0}
 }
 
 type PingRequest struct {
@@ -1046,7 +1095,9 @@ type NodeLoad struct {
 	CatchUpBytes          uint64 `protobuf:"varint,30,opt,name=catch_up_bytes,json=catchUpBytes,proto3" json:"catch_up_bytes,omitempty"`
 	CatchUpBytesPerSecond uint64 `protobuf:"varint,31,opt,name=catch_up_bytes_per_second,json=catchUpBytesPerSecond,proto3" json:"catch_up_bytes_per_second,omitempty"`
 	// At most 8 of each kind.
-	Incidents     []*Incident `protobuf:"bytes,34,rep,name=incidents,proto3" json:"incidents,omitempty"`
+	Incidents []*Incident `protobuf:"bytes,34,rep,name=incidents,proto3" json:"incidents,omitempty"`
+	// Set while the node is much slower than its peers. It gives up ownership meanwhile.
+	Slowness      *Slowness `protobuf:"bytes,46,opt,name=slowness,proto3" json:"slowness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1298,6 +1349,75 @@ func (x *NodeLoad) GetIncidents() []*Incident {
 	return nil
 }
 
+func (x *NodeLoad) GetSlowness() *Slowness {
+	if x != nil {
+		return x.Slowness
+	}
+	return nil
+}
+
+// Why a node counts as slow.
+type Slowness struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Part  Slowness_Part          `protobuf:"varint,1,opt,name=part,proto3,enum=kvd.goclient.Slowness_Part" json:"part,omitempty"`
+	// The node's own time and that of its peers, when it was found to be slow.
+	OwnUs         uint64 `protobuf:"varint,2,opt,name=own_us,json=ownUs,proto3" json:"own_us,omitempty"`
+	PeersUs       uint64 `protobuf:"varint,3,opt,name=peers_us,json=peersUs,proto3" json:"peers_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Slowness) Reset() {
+	*x = Slowness{}
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Slowness) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Slowness) ProtoMessage() {}
+
+func (x *Slowness) ProtoReflect() protoreflect.Message {
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Slowness.ProtoReflect.Descriptor instead.
+func (*Slowness) Descriptor() ([]byte, []int) {
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Slowness) GetPart() Slowness_Part {
+	if x != nil {
+		return x.Part
+	}
+	return Slowness_PART_UNSPECIFIED
+}
+
+func (x *Slowness) GetOwnUs() uint64 {
+	if x != nil {
+		return x.OwnUs
+	}
+	return 0
+}
+
+func (x *Slowness) GetPeersUs() uint64 {
+	if x != nil {
+		return x.PeersUs
+	}
+	return 0
+}
+
 // A fault that a node has met lately. The first three kinds are reported from their third time on,
 // until 15 minutes have passed without one. The others are reported while they last.
 type Incident struct {
@@ -1316,7 +1436,7 @@ type Incident struct {
 
 func (x *Incident) Reset() {
 	*x = Incident{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1328,7 +1448,7 @@ func (x *Incident) String() string {
 func (*Incident) ProtoMessage() {}
 
 func (x *Incident) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[9]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1341,7 +1461,7 @@ func (x *Incident) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Incident.ProtoReflect.Descriptor instead.
 func (*Incident) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Incident) GetKind() Incident_Kind {
@@ -1411,7 +1531,7 @@ type Locks struct {
 
 func (x *Locks) Reset() {
 	*x = Locks{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1543,7 @@ func (x *Locks) String() string {
 func (*Locks) ProtoMessage() {}
 
 func (x *Locks) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[10]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1556,7 @@ func (x *Locks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Locks.ProtoReflect.Descriptor instead.
 func (*Locks) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Locks) GetIntents() uint32 {
@@ -1489,7 +1609,7 @@ type GetRingRequest struct {
 
 func (x *GetRingRequest) Reset() {
 	*x = GetRingRequest{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1501,7 +1621,7 @@ func (x *GetRingRequest) String() string {
 func (*GetRingRequest) ProtoMessage() {}
 
 func (x *GetRingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[11]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1514,7 +1634,7 @@ func (x *GetRingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRingRequest.ProtoReflect.Descriptor instead.
 func (*GetRingRequest) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 type GetRingResponse struct {
@@ -1542,7 +1662,7 @@ type GetRingResponse struct {
 
 func (x *GetRingResponse) Reset() {
 	*x = GetRingResponse{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1674,7 @@ func (x *GetRingResponse) String() string {
 func (*GetRingResponse) ProtoMessage() {}
 
 func (x *GetRingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[12]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1687,7 @@ func (x *GetRingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRingResponse.ProtoReflect.Descriptor instead.
 func (*GetRingResponse) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetRingResponse) GetCluster() string {
@@ -1655,7 +1775,7 @@ type RingNode struct {
 
 func (x *RingNode) Reset() {
 	*x = RingNode{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1667,7 +1787,7 @@ func (x *RingNode) String() string {
 func (*RingNode) ProtoMessage() {}
 
 func (x *RingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[13]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1680,7 +1800,7 @@ func (x *RingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingNode.ProtoReflect.Descriptor instead.
 func (*RingNode) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{13}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RingNode) GetName() string {
@@ -1743,7 +1863,7 @@ type RingPartition struct {
 
 func (x *RingPartition) Reset() {
 	*x = RingPartition{}
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[14]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1755,7 +1875,7 @@ func (x *RingPartition) String() string {
 func (*RingPartition) ProtoMessage() {}
 
 func (x *RingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvd_goclient_cluster_proto_msgTypes[14]
+	mi := &file_kvd_goclient_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1768,7 +1888,7 @@ func (x *RingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingPartition.ProtoReflect.Descriptor instead.
 func (*RingPartition) Descriptor() ([]byte, []int) {
-	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{14}
+	return file_kvd_goclient_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RingPartition) GetReplicas() []uint32 {
@@ -1897,7 +2017,8 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"largeMsAgo\x88\x01\x01B\t\n" +
 	"\a_behindB\x11\n" +
 	"\x0f_clock_ahead_msB\x0f\n" +
-	"\r_large_ms_ago\"\xec\t\n" +
+	"\r_large_ms_ago\"\xa0\n" +
+	"\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1933,7 +2054,16 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x13ignores_file_access\x18\x1a \x01(\bR\x11ignoresFileAccess\x12$\n" +
 	"\x0ecatch_up_bytes\x18\x1e \x01(\x04R\fcatchUpBytes\x128\n" +
 	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\x124\n" +
-	"\tincidents\x18\" \x03(\v2\x16.kvd.goclient.IncidentR\tincidents\"\x8f\x03\n" +
+	"\tincidents\x18\" \x03(\v2\x16.kvd.goclient.IncidentR\tincidents\x122\n" +
+	"\bslowness\x18. \x01(\v2\x16.kvd.goclient.SlownessR\bslowness\"\xa9\x01\n" +
+	"\bSlowness\x12/\n" +
+	"\x04part\x18\x01 \x01(\x0e2\x1b.kvd.goclient.Slowness.PartR\x04part\x12\x15\n" +
+	"\x06own_us\x18\x02 \x01(\x04R\x05ownUs\x12\x19\n" +
+	"\bpeers_us\x18\x03 \x01(\x04R\apeersUs\":\n" +
+	"\x04Part\x12\x14\n" +
+	"\x10PART_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tPART_DISK\x10\x01\x12\r\n" +
+	"\tPART_LINK\x10\x02\"\x8f\x03\n" +
 	"\bIncident\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.kvd.goclient.Incident.KindR\x04kind\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2016,51 +2146,55 @@ func file_kvd_goclient_cluster_proto_rawDescGZIP() []byte {
 	return file_kvd_goclient_cluster_proto_rawDescData
 }
 
-var file_kvd_goclient_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kvd_goclient_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_kvd_goclient_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_kvd_goclient_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_kvd_goclient_cluster_proto_goTypes = []any{
 	(NodeState)(0),            // 0: kvd.goclient.NodeState
-	(Incident_Kind)(0),        // 1: kvd.goclient.Incident.Kind
-	(*PingRequest)(nil),       // 2: kvd.goclient.PingRequest
-	(*PingResponse)(nil),      // 3: kvd.goclient.PingResponse
-	(*GetStatusRequest)(nil),  // 4: kvd.goclient.GetStatusRequest
-	(*GetStatusResponse)(nil), // 5: kvd.goclient.GetStatusResponse
-	(*CutLink)(nil),           // 6: kvd.goclient.CutLink
-	(*Standby)(nil),           // 7: kvd.goclient.Standby
-	(*Traffic)(nil),           // 8: kvd.goclient.Traffic
-	(*NodeStatus)(nil),        // 9: kvd.goclient.NodeStatus
-	(*NodeLoad)(nil),          // 10: kvd.goclient.NodeLoad
-	(*Incident)(nil),          // 11: kvd.goclient.Incident
-	(*Locks)(nil),             // 12: kvd.goclient.Locks
-	(*GetRingRequest)(nil),    // 13: kvd.goclient.GetRingRequest
-	(*GetRingResponse)(nil),   // 14: kvd.goclient.GetRingResponse
-	(*RingNode)(nil),          // 15: kvd.goclient.RingNode
-	(*RingPartition)(nil),     // 16: kvd.goclient.RingPartition
+	(Slowness_Part)(0),        // 1: kvd.goclient.Slowness.Part
+	(Incident_Kind)(0),        // 2: kvd.goclient.Incident.Kind
+	(*PingRequest)(nil),       // 3: kvd.goclient.PingRequest
+	(*PingResponse)(nil),      // 4: kvd.goclient.PingResponse
+	(*GetStatusRequest)(nil),  // 5: kvd.goclient.GetStatusRequest
+	(*GetStatusResponse)(nil), // 6: kvd.goclient.GetStatusResponse
+	(*CutLink)(nil),           // 7: kvd.goclient.CutLink
+	(*Standby)(nil),           // 8: kvd.goclient.Standby
+	(*Traffic)(nil),           // 9: kvd.goclient.Traffic
+	(*NodeStatus)(nil),        // 10: kvd.goclient.NodeStatus
+	(*NodeLoad)(nil),          // 11: kvd.goclient.NodeLoad
+	(*Slowness)(nil),          // 12: kvd.goclient.Slowness
+	(*Incident)(nil),          // 13: kvd.goclient.Incident
+	(*Locks)(nil),             // 14: kvd.goclient.Locks
+	(*GetRingRequest)(nil),    // 15: kvd.goclient.GetRingRequest
+	(*GetRingResponse)(nil),   // 16: kvd.goclient.GetRingResponse
+	(*RingNode)(nil),          // 17: kvd.goclient.RingNode
+	(*RingPartition)(nil),     // 18: kvd.goclient.RingPartition
 }
 var file_kvd_goclient_cluster_proto_depIdxs = []int32{
-	9,  // 0: kvd.goclient.GetStatusResponse.nodes:type_name -> kvd.goclient.NodeStatus
-	8,  // 1: kvd.goclient.GetStatusResponse.traffic:type_name -> kvd.goclient.Traffic
-	6,  // 2: kvd.goclient.GetStatusResponse.cut_links:type_name -> kvd.goclient.CutLink
-	7,  // 3: kvd.goclient.GetStatusResponse.standbys:type_name -> kvd.goclient.Standby
+	10, // 0: kvd.goclient.GetStatusResponse.nodes:type_name -> kvd.goclient.NodeStatus
+	9,  // 1: kvd.goclient.GetStatusResponse.traffic:type_name -> kvd.goclient.Traffic
+	7,  // 2: kvd.goclient.GetStatusResponse.cut_links:type_name -> kvd.goclient.CutLink
+	8,  // 3: kvd.goclient.GetStatusResponse.standbys:type_name -> kvd.goclient.Standby
 	0,  // 4: kvd.goclient.NodeStatus.state:type_name -> kvd.goclient.NodeState
-	10, // 5: kvd.goclient.NodeStatus.load:type_name -> kvd.goclient.NodeLoad
-	12, // 6: kvd.goclient.NodeLoad.locks:type_name -> kvd.goclient.Locks
-	11, // 7: kvd.goclient.NodeLoad.incidents:type_name -> kvd.goclient.Incident
-	1,  // 8: kvd.goclient.Incident.kind:type_name -> kvd.goclient.Incident.Kind
-	15, // 9: kvd.goclient.GetRingResponse.nodes:type_name -> kvd.goclient.RingNode
-	16, // 10: kvd.goclient.GetRingResponse.partitions:type_name -> kvd.goclient.RingPartition
-	0,  // 11: kvd.goclient.RingNode.state:type_name -> kvd.goclient.NodeState
-	2,  // 12: kvd.goclient.Cluster.Ping:input_type -> kvd.goclient.PingRequest
-	4,  // 13: kvd.goclient.Cluster.GetStatus:input_type -> kvd.goclient.GetStatusRequest
-	13, // 14: kvd.goclient.Cluster.GetRing:input_type -> kvd.goclient.GetRingRequest
-	3,  // 15: kvd.goclient.Cluster.Ping:output_type -> kvd.goclient.PingResponse
-	5,  // 16: kvd.goclient.Cluster.GetStatus:output_type -> kvd.goclient.GetStatusResponse
-	14, // 17: kvd.goclient.Cluster.GetRing:output_type -> kvd.goclient.GetRingResponse
-	15, // [15:18] is the sub-list for method output_type
-	12, // [12:15] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	11, // 5: kvd.goclient.NodeStatus.load:type_name -> kvd.goclient.NodeLoad
+	14, // 6: kvd.goclient.NodeLoad.locks:type_name -> kvd.goclient.Locks
+	13, // 7: kvd.goclient.NodeLoad.incidents:type_name -> kvd.goclient.Incident
+	12, // 8: kvd.goclient.NodeLoad.slowness:type_name -> kvd.goclient.Slowness
+	1,  // 9: kvd.goclient.Slowness.part:type_name -> kvd.goclient.Slowness.Part
+	2,  // 10: kvd.goclient.Incident.kind:type_name -> kvd.goclient.Incident.Kind
+	17, // 11: kvd.goclient.GetRingResponse.nodes:type_name -> kvd.goclient.RingNode
+	18, // 12: kvd.goclient.GetRingResponse.partitions:type_name -> kvd.goclient.RingPartition
+	0,  // 13: kvd.goclient.RingNode.state:type_name -> kvd.goclient.NodeState
+	3,  // 14: kvd.goclient.Cluster.Ping:input_type -> kvd.goclient.PingRequest
+	5,  // 15: kvd.goclient.Cluster.GetStatus:input_type -> kvd.goclient.GetStatusRequest
+	15, // 16: kvd.goclient.Cluster.GetRing:input_type -> kvd.goclient.GetRingRequest
+	4,  // 17: kvd.goclient.Cluster.Ping:output_type -> kvd.goclient.PingResponse
+	6,  // 18: kvd.goclient.Cluster.GetStatus:output_type -> kvd.goclient.GetStatusResponse
+	16, // 19: kvd.goclient.Cluster.GetRing:output_type -> kvd.goclient.GetRingResponse
+	17, // [17:20] is the sub-list for method output_type
+	14, // [14:17] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_kvd_goclient_cluster_proto_init() }
@@ -2074,8 +2208,8 @@ func file_kvd_goclient_cluster_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvd_goclient_cluster_proto_rawDesc), len(file_kvd_goclient_cluster_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   15,
+			NumEnums:      3,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

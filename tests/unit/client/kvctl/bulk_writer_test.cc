@@ -20,7 +20,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class ScriptedPatience final : public Patience {
+class ScriptedOutages final : public OutageHandler {
  public:
   Result<Duration> AwaitTurn() override { return timeout; }
   Result<> OnWait(Duration /*waited*/) override { return Ok(); }
@@ -123,16 +123,16 @@ TEST_F(BulkWriterTest, ASequenceEndsAtAWriteThatFails) {
 }
 
 TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
-  ScriptedPatience patience;
-  BulkWriter writer(session_, {.patience = &patience});
+  ScriptedOutages outages;
+  BulkWriter writer(session_, {.outages = &outages});
   WarmUp(writer);
   const size_t earlier = node_.ids().size();
-  patience.timeout = std::chrono::milliseconds(200);
+  outages.timeout = std::chrono::milliseconds(200);
   bool was_unknown = false;
-  patience.on_error = [&](const client::Error& error) {
+  outages.on_error = [&](const client::Error& error) {
     if (error.kind != client::ErrorKind::kOutcomeUnknown || std::exchange(was_unknown, true))
       return;
-    patience.timeout = std::chrono::seconds(60);
+    outages.timeout = std::chrono::seconds(60);
     node_.RefuseNext(1, {.reason = Reason::kDiskFull, .message = "full"});
     node_.Resume();
   };
@@ -148,15 +148,15 @@ TEST_F(BulkWriterTest, ABatchOfUnknownOutcomeKeepsItsIdEvenAfterARefusal) {
 }
 
 TEST_F(BulkWriterTest, ADeletionThatMeetsItsOwnForgottenAttemptHasDeletedItsKey) {
-  ScriptedPatience patience;
-  BulkWriter writer(session_, {.keeps_others = true, .patience = &patience});
+  ScriptedOutages outages;
+  BulkWriter writer(session_, {.keeps_others = true, .outages = &outages});
   WarmUp(writer);
   const Version old = session_.cluster().Put("{t}kept", "old")->version;
   ASSERT_TRUE(session_.cluster().Put("{t}kept", "new").ok());
-  patience.timeout = std::chrono::milliseconds(200);
-  patience.on_error = [&](const client::Error& error) {
+  outages.timeout = std::chrono::milliseconds(200);
+  outages.on_error = [&](const client::Error& error) {
     if (error.kind != client::ErrorKind::kOutcomeUnknown) return;
-    patience.timeout = std::chrono::seconds(60);
+    outages.timeout = std::chrono::seconds(60);
     node_.RefuseNext(HasForgottenId(error) ? 0 : 100,
                      {.reason = Reason::kBaseTooOld, .message = "", .metadata = {{"base", "1"}}});
     node_.Resume();

@@ -225,6 +225,18 @@ TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {
   EXPECT_THAT(Judged().problems().at(0).what, HasSubstr("n2 is stalled: reads of its data"));
 }
 
+TEST_F(HealthTest, ASlowNodeIsAProblemThatHoldsUpNoScript) {
+  using std::chrono::milliseconds;
+  Build(3, {});
+  status_.nodes[1].load.emplace().slowness = {Slowness::Part::kLink, milliseconds(130),
+                                              milliseconds(2)};
+  EXPECT_EQ(Judged().state(), Health::State::kHealthy);
+  const Health health = CheckHealth({.status = status_}, CheckScope::kStatus);
+  EXPECT_EQ(health.state(), Health::State::kDegraded);
+  EXPECT_THAT(health.problems().at(0).what, HasSubstr("n2 is slow: a large message"));
+  EXPECT_THAT(health.problems().at(0).next, HasSubstr("look at the network link of n2"));
+}
+
 TEST_F(HealthTest, ANodeWithAStuckShardIsToBeRestartedAlsoWhenItSeemsCutOff) {
   Build(3, {1});
   status_.nodes[1].load.emplace().stall_cause = "one of its shards does not run";
@@ -399,6 +411,30 @@ TEST_F(HealthTest, KeysThatStayLockedNameThePartitionThatHasToDecide) {
       ::testing::ContainsRegex("partition 4 on n2 .* partition 9 has to decide.* 2 requests"));
 }
 
+TEST_F(HealthTest, OneMoreFailureIsSurvivedOnlyByReplicasThatExistAndAreComplete) {
+  const std::string promise = "every key is served, and would be if one more node failed";
+  const auto promises = [&](const std::vector<client::Job>& jobs = {}) {
+    return std::ranges::count(Judged(jobs).meanings(), promise) > 0;
+  };
+  Build(5, {4});
+  for (client::RingPartition& partition : ring_.partitions) {
+    partition = {.replicas = {0, 1, 2}, .owner = 0};  // The ring has dropped the lost node.
+  }
+  EXPECT_FALSE(promises());
+  moving_.emplace();
+  EXPECT_TRUE(promises());
+
+  client::Job rebuild;
+  rebuild.kind = client::JobKind::kRemove;
+  rebuild.copies_left = 3;
+  EXPECT_FALSE(promises({rebuild}));
+
+  status_.nodes[1].load.emplace().disk_stalled = true;
+  EXPECT_FALSE(promises());
+  status_.nodes[2].load.emplace().damaged = true;
+  EXPECT_FALSE(promises());
+}
+
 TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
   Build(3, {2});
   const Health health = CheckHealth({.status = status_});
@@ -445,7 +481,22 @@ TEST_F(HealthTest, MaintenanceIsShownButIsNoProblem) {
               ElementsAre("n2 is in maintenance for another 1m02s, and is not removed until then"));
   status_.nodes[1].state = NodeState::kDown;
   EXPECT_THAT(Judged().next_steps(),
-              ElementsAre(::testing::StartsWith("start n2 within 1m02s, or")));
+              ElementsAre(StartsWith("start n2 within 1m02s, or"),
+                          StartsWith("if n2 is lost, give n2 the address of a new host")));
+}
+
+TEST_F(HealthTest, EndingTheMaintenanceIsAdvisedOnlyIfTheNodeMayBeGivenUp) {
+  Build(3, {1});
+  status_.nodes[1].maintenance_left = std::chrono::hours(1);
+  status_.nodes[0].load.emplace().incidents = {{.kind = Incident::Kind::kDuplicateName,
+                                                .node = "n2",
+                                                .detail = "new:7401",
+                                                .is_ongoing = true}};
+  EXPECT_THAT(Judged().next_steps(),
+              ::testing::Contains("if n2 is lost, let the process at new:7401 replace it by ending "
+                                  "the maintenance: kvctl maintenance n2 --end"));
+  status_.nodes[0].load->damaged = true;
+  EXPECT_THAT(Judged().next_steps(), ::testing::Each(::testing::Not(HasSubstr("--end"))));
 }
 
 TEST_F(HealthTest, AnOwnerThatIsDownGivesWayToTheOneThatAnotherNodeKnows) {

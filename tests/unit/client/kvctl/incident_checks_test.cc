@@ -38,6 +38,20 @@ class IncidentChecksTest : public ::testing::Test {
                  .is_ongoing = true});
   }
 
+  // Every node answers at once, and no large message passes.
+  PathTest& TestPaths() {
+    PathTest& test = survey_.paths.emplace(PathTest{.waited = 2s});
+    for (const client::NodeStatus& node : survey_.status.nodes) {
+      Probe& probe = test.probes.emplace_back(Probe{.address = node.name, .took = 1ms});
+      probe.answer.emplace().node = node.name;
+      test.open_peer_ports.insert(node.name);
+      probe.status = survey_.status;
+      probe.status->answered_by = node.name;
+      probe.status->checks_paths = true;
+    }
+    return test;
+  }
+
   [[nodiscard]] Health::State StateIn(CheckScope scope) const {
     return CheckHealth(survey_, scope).state();
   }
@@ -53,11 +67,11 @@ class IncidentChecksTest : public ::testing::Test {
   Survey survey_;
 };
 
-TEST_F(IncidentChecksTest, ACrashLoopIsUnstableButReadyAndHealthyOnceItIsOver) {
+TEST_F(IncidentChecksTest, ACrashLoopIsUnstableAndNotReadyUntilItIsOver) {
   Incident& crashes = Report(2, Incident::Kind::kCrash);
   EXPECT_THAT(Said(), ElementsAre("n2 has crashed 5 times in 20s, last 3.0s ago"));
   EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kUnstable);
-  EXPECT_EQ(StateIn(CheckScope::kReady), Health::State::kHealthy);
+  EXPECT_EQ(StateIn(CheckScope::kReady), Health::State::kUnstable);
   crashes.is_ongoing = false;
   EXPECT_THAT(Said(), ElementsAre(::testing::EndsWith(", and not since")));
   EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kHealthy);
@@ -112,14 +126,52 @@ TEST_F(IncidentChecksTest, NonsenseAgesDoNotOverflow) {
   EXPECT_EQ(Incident::FromMessage(sent).last_ago, 365 * 24h);
 }
 
-TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForARunningPeerOfAFoundedCluster) {
-  client::ClusterStatus& checked = survey_.after_path_check.emplace(survey_.status);
-  checked.nodes[1].large_ago = 1ms;
+TEST_F(IncidentChecksTest, LargePacketsAreBlamedOnlyForRunningNodesThatWereTested) {
+  PathTest& test = TestPaths();
+  test.probes[0].status->nodes[1].large_ago = 1ms;
+  test.probes[2].status->nodes[0].large_ago = 1ms;
+  EXPECT_THAT(Said(), ElementsAre("large packets do not pass between n2 and n3"));
+  EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kUnstable);
+  test.probes[1].status.reset();
+  test.probes[2].status->checks_paths = false;
   EXPECT_THAT(Said(), IsEmpty());
-  checked.checks_paths = true;
-  EXPECT_THAT(Said(), ElementsAre("large packets do not pass between n1 and n3"));
-  checked.nodes[2].state = client::NodeState::kDown;
+  test.probes[2].status->checks_paths = true;
+  test.probes[0].status->nodes[2].state = client::NodeState::kDown;
   EXPECT_THAT(Said(), IsEmpty());
+}
+
+TEST_F(IncidentChecksTest, APathWhosePeerPortIsClosedIsAFaultButNotOfTheMtu) {
+  PathTest& test = TestPaths();
+  test.probes[0].status->nodes[1].large_ago = test.probes[0].status->nodes[2].large_ago = 1ms;
+  test.open_peer_ports.erase("n3");
+  EXPECT_THAT(Said(), ElementsAre("no large message passes on a new connection between n2 and n3"));
+  EXPECT_EQ(StateIn(CheckScope::kStatus), Health::State::kUnstable);
+  EXPECT_THAT(CheckHealth(survey_, CheckScope::kStatus).next_steps(),
+              ElementsAre(::testing::Not(::testing::HasSubstr("MTU"))));
+}
+
+TEST_F(IncidentChecksTest, TheMtuIsBlamedOnlyIfASmallMessageOnANewConnectionArrivesInTime) {
+  const auto grade = [this] {
+    for (const Finding& each : Diagnose(survey_)) {
+      if (each.subject != "network") continue;
+      EXPECT_EQ(each.next.contains("MTU"), each.grade == Finding::Grade::kWrong) << each.next;
+      return each.grade;
+    }
+    return Finding::Grade::kFine;
+  };
+  PathTest& test = TestPaths();
+  test.probes[0].status->nodes[1].large_ago = 1ms;
+  test.probes[2].took = 4 * 80ms;
+  EXPECT_EQ(grade(), Finding::Grade::kWrong);
+  test.probes[2].took = 4 * 600ms;
+  EXPECT_EQ(grade(), Finding::Grade::kAdvice);
+  EXPECT_THAT(Said(), IsEmpty());
+  test.probes[2] = {};
+  EXPECT_EQ(grade(), Finding::Grade::kAdvice);
+  TestPaths().waited = 1s;  // The command's timeout has ended the test.
+  EXPECT_EQ(grade(), Finding::Grade::kAdvice);
+  TestPaths().waited = {};  // The nodes have joined after the test began.
+  EXPECT_EQ(grade(), Finding::Grade::kFine);
 }
 
 }  // namespace

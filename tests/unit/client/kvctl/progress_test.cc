@@ -95,21 +95,5 @@ TEST(SpeedometerTest, IsSteadyForASecondAtATime) {
   EXPECT_EQ(speedometer.OnPoll(1000, seconds(4)), 0);
 }
 
-TEST(AnswerTimeoutTest, EndsWhenNobodyHasAnsweredForTooLong) {
-  AnswerTimeout timeout;
-  EXPECT_FALSE(timeout.OnSilence(seconds(3)));
-  EXPECT_FALSE(timeout.OnSilence(milliseconds(12'999)));
-  EXPECT_TRUE(timeout.OnSilence(seconds(13)));
-}
-
-TEST(AnswerTimeoutTest, BeginsAnewWithEveryAnswer) {
-  AnswerTimeout timeout;
-  EXPECT_FALSE(timeout.OnSilence(seconds(0)));
-  timeout.OnAnswer();
-  EXPECT_FALSE(timeout.OnSilence(seconds(100)));
-  EXPECT_FALSE(timeout.OnSilence(seconds(109)));
-  EXPECT_TRUE(timeout.OnSilence(seconds(110)));
-}
-
 }  // namespace
 }  // namespace kvd::kvctl

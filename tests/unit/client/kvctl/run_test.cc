@@ -352,7 +352,7 @@ TEST_F(RunTest, SilentNodesLeaveDoctorTimeForTheOthers) {
   EXPECT_THAT(console_.out, Not(HasSubstr("n3 at ")));
 }
 
-// Over a long distance an exchange takes longer than one round of CheckPaths().
+// Over a long distance an exchange takes longer than one PathTester::Test().
 TEST_F(RunTest, WaitCountsLargeMessagesThatArriveSecondsApart) {
   client::FakeKvd near({.nodes = {"n1", "n2", "n3"}});
   endpoints_ = near.address();
@@ -392,6 +392,16 @@ TEST_F(RunTest, WaitIsTwelveIfItsTimeEndsInTheCheckOfThePaths) {
   EXPECT_EQ(Do({"wait", "--ready", "-t", "1s"}), ExitCode::kDegraded);
   EXPECT_THAT(console_.err, HasSubstr("no large message has reached the other nodes yet"));
   ended.set_value();
+}
+
+TEST_F(RunTest, WaitRefusesAStopThatCanNeverBeSafeAtOnce) {
+  EXPECT_THAT(Err(ExitCode::kNotFound, {"wait", "--can-stop", "n9", "-t", "0"}),
+              HasSubstr("cluster demo has no node n9"));
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"wait", "--can-stop", "n2", "-t", "0"}),
+              HasSubstr("no majority without n2"));
+  EXPECT_EQ(Do({"wait", "--can-stop", ""}), ExitCode::kUsage);
+  EXPECT_EQ(Do({"wait", "--can-stop", "n2", "--ready"}), ExitCode::kUsage);
+  EXPECT_EQ(Do({"wait", "--can-stop", "n2", "--nodes", "2"}), ExitCode::kUsage);
 }
 
 TEST_F(RunTest, WaitIsFiveIfNobodyAnswered) {

@@ -1,6 +1,6 @@
 kvd_test(node_test
   SOURCES access_test.cc congestion_window_test.cc log_retention_test.cc catch_up_health_test.cc maintenance_test.cc transfer_budget_test.cc
-          incidents_test.cc preference_test.cc shard_notes_test.cc
+          incidents_test.cc preference_test.cc shard_notes_test.cc slow_node_test.cc
           administration_test.cc confirmation_test.cc copy_claims_test.cc counts_test.cc
           damage_test.cc expiry_test.cc failover_test.cc
           feature_level_test.cc first_index_test.cc forwarding_test.cc founding_test.cc
@@ -15,7 +15,7 @@ kvd_test(node_test
           snapshot_transfer_test.cc sweep_pace_test.cc system_changes_test.cc system_group_test.cc
           view_test.cc waiting_jobs_test.cc watch_test.cc atomic_watch_test.cc
           atomic_pages_test.cc lagging_watch_test.cc
-          world.cc writes_test.cc
+          world.cc writes_test.cc large_writes_test.cc
           transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
           transactions/errand_reply_test.cc transactions/read_test.cc transactions/yield_test.cc
           transactions/increment_test.cc transactions/reservation_test.cc

@@ -5,7 +5,7 @@ kvd_test(rpc_test
           convert_scan_test.cc convert_transaction_test.cc
           convert_parts_test.cc convert_watch_test.cc convert_write_test.cc decompression_test.cc
           errors_test.cc event_loop_test.cc far_wire.cc file_budget_test.cc flood_meter_test.cc
-          frame_queue_test.cc goaway_test.cc
+          fragment_window_test.cc frame_queue_test.cc goaway_test.cc multiplexer_test.cc
           handover_test.cc health_service_test.cc library_log_test.cc lingering_close_test.cc
           links_test.cc links_world.cc
           pipeline_flow_test.cc read_ahead_test.cc refusals_test.cc response_timeout_test.cc

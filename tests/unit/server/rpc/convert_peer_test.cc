@@ -335,5 +335,30 @@ TEST(ConvertPeerTest, RefusalThatIsNotOursIsStillARefusal) {
   EXPECT_EQ(std::get<Refusal>(back->replies[0].result).reason, Reason::kInternal);
 }
 
+TEST(ConvertPeerTest, SpeedAndSlownessSurviveAndOnlyAProbeIsPadded) {
+  node::Frame frame = SomeFrame();
+  const Slowness why{Slowness::Part::kLink, 130ms, 2ms};
+  const node::SpeedReport speed{.measured = {.log_write = 0ms, .probe = 3ms},
+                                .received_per_second = 4,
+                                .asks_for_probe = true,
+                                .asks_for_series = true,
+                                .probe = 5,
+                                .echo = 6,
+                                .echo_held = 7ms,
+                                .is_of_series = true,
+                                .is_only_slow = true};
+  frame.heartbeat->load.slowness = why;
+  frame.heartbeat->speed = speed;
+  const auto back = FromProto(ToProto(frame));
+  ASSERT_TRUE(back);
+  EXPECT_EQ(back->heartbeat->load.slowness, why);
+  EXPECT_EQ(back->heartbeat->speed, speed);
+  EXPECT_GT(ToProto(frame).ByteSizeLong(), heartbeat::kProbeBytes);
+
+  frame.heartbeat->speed.emplace();
+  EXPECT_LT(ToProto(frame).ByteSizeLong(), heartbeat::kProbeBytes);
+  EXPECT_EQ(FromProto(ToProto(frame))->heartbeat->speed, node::SpeedReport());
+}
+
 }  // namespace
 }  // namespace kvd::rpc

@@ -135,7 +135,7 @@ TEST(JudgeReturnTest, AMemberInMaintenanceIsReplacedOnlyFromItsOwnAddress) {
   EXPECT_TRUE(std::holds_alternative<ReplaceWiped>(DecideReturn(topology, elsewhere, down)));
   topology.members[1].maintenance_until = 1;
   EXPECT_THAT(std::get<Refusal>(DecideReturn(topology, elsewhere, down)).message,
-              ::testing::EndsWith("until its maintenance ends only at that address"));
+              ::testing::EndsWith("only after its maintenance: kvctl maintenance n2 --end"));
   EXPECT_TRUE(std::holds_alternative<ReplaceWiped>(DecideReturn(topology, WipedCardOf(2), down)));
 }
 

@@ -130,6 +130,19 @@ export interface NodeLoad {
   catchUpBytes: bigint;
   catchUpBytesPerSecond: bigint;
   incidents: Incident[];
+  slowness?: Slowness | undefined;
+}
+
+export interface Slowness {
+  part: Slowness_Part;
+  ownUs: bigint;
+  peersUs: bigint;
+}
+
+export enum Slowness_Part {
+  PART_UNSPECIFIED = 0,
+  PART_DISK = 1,
+  PART_LINK = 2,
 }
 
 export interface Incident {
@@ -1302,6 +1315,7 @@ function createBaseNodeLoad(): NodeLoad {
     catchUpBytes: 0n,
     catchUpBytesPerSecond: 0n,
     incidents: [],
+    slowness: undefined,
   };
 }
 
@@ -1440,6 +1454,9 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     for (const v of message.incidents) {
       Incident.encode(v!, writer.uint32(274).fork()).join();
+    }
+    if (message.slowness !== undefined) {
+      Slowness.encode(message.slowness, writer.uint32(370).fork()).join();
     }
     return writer;
   },
@@ -1723,6 +1740,88 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.incidents.push(Incident.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 46: {
+            if (tag !== 370) {
+              break;
+            }
+
+            message.slowness = Slowness.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSlowness(): Slowness {
+  return { part: 0, ownUs: 0n, peersUs: 0n };
+}
+
+export const Slowness: MessageFns<Slowness> = {
+  encode(message: Slowness, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.part !== 0) {
+      writer.uint32(8).int32(message.part);
+    }
+    if (message.ownUs !== 0n) {
+      if (BigInt.asUintN(64, message.ownUs) !== message.ownUs) {
+        throw new globalThis.Error("value provided for field message.ownUs of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.ownUs);
+    }
+    if (message.peersUs !== 0n) {
+      if (BigInt.asUintN(64, message.peersUs) !== message.peersUs) {
+        throw new globalThis.Error("value provided for field message.peersUs of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.peersUs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Slowness {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSlowness();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.part = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.ownUs = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.peersUs = reader.uint64() as bigint;
             continue;
           }
         }

@@ -1,0 +1,108 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/rolling/commands.h"
+#include "client/kvctl/rolling/rolling_run.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+Result<RollingRequest> RollingRequestOf(const CommandLine& line) {
+  const size_t names = line.arguments_before_dashes.value_or(line.arguments.size());
+  if (names == line.arguments.size()) {
+    return UsageFailure("rolling: the command goes after --: kvctl rolling [NODE...] -- COMMAND");
+  }
+  const auto dashes = line.arguments.begin() + static_cast<ptrdiff_t>(names);
+  RollingRequest request{.nodes = {line.arguments.begin(), dashes},
+                         .command = {dashes, line.arguments.end()}};
+  KVD_RETURN_IF_ERROR(
+      TakeOption(line, "node-timeout", config::ParseDuration, request.node_timeout));
+  if (request.node_timeout == Duration::zero()) {
+    return UsageFailure("rolling: --node-timeout must be longer than 0");
+  }
+  return request;
+}
+
+Result<> CheckNodesToRoll(const RollingRequest& request, const client::ClusterStatus& status) {
+  std::vector<std::string> members;
+  for (const client::NodeStatus& node : status.nodes) members.push_back(node.name);
+  for (const std::string& node : request.nodes) {
+    if (FindMemberToRoll(status, node) != nullptr) continue;
+    return NotFoundFailure(
+        fmt::format("there is no node {}, so no command was run; the members "
+                    "are {}",
+                    config::InQuotes(node), fmt::join(members, ", ")));
+  }
+  return Ok();
+}
+
+// Sets `signal` if one has ended the run. The lock is released when this returns.
+Result<> RollUnderLock(Session& session, const CommandLine& line, const RollingRequest& request,
+                       const client::ClusterStatus& status, int& signal) {
+  const Interruption interruption;
+  RollingStore store(session, status.cluster_id.value_or(Uuid{}));
+  RollingRun run(session, request, store, interruption, status);
+  Result<> result = line.Has("no-lock") ? Ok() : store.Lock();
+  if (result.ok() && !line.Has("start-over")) result = run.Resume();
+  if (result.ok()) result = run.Run();
+  signal = run.signal();
+  return result;
+}
+
+Result<> RunRolling(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const RollingRequest request, RollingRequestOf(line));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  if (!status.ok()) return status.error();
+  if (!status->cluster_id || !status->waiting_for.empty()) {
+    return FromReason(Reason::kNodeJoining,
+                      "the cluster is not founded yet; wait with kvctl wait --ready");
+  }
+  KVD_RETURN_IF_ERROR(CheckNodesToRoll(request, *status));
+  // A timeout from an environment variable or a context is for single calls, not for this run.
+  if (!line.Has("timeout")) session.LiftTimeout();
+  // The given endpoint will be restarted too, so the run needs the other nodes' addresses.
+  session.Pin(*status->cluster_id);
+  session.Widen(*status);
+
+  int signal = 0;
+  Result<> result = RollUnderLock(session, line, request, *status, signal);
+  if (signal == 0) return result;
+  session.Report(result);
+  EndBySignal(signal);
+}
+
+}  // namespace
+
+CommandSpec RollingCommand() {
+  return {.name = "rolling",
+          .run = RunRolling,
+          .usage = "[NODE...] -- COMMAND [ARGUMENT...]",
+          .text = "restart or upgrade the nodes, one after another",
+          .more =
+              "Runs COMMAND for each NODE, or for every member. Before each, it waits until the\n"
+              "node may stop. Afterwards it waits until the node has restarted and caught up.\n"
+              "The node is in maintenance meanwhile. In the arguments, {node} and {host} stand\n"
+              "for its name and its host. COMMAND also gets KVCTL_ROLLING_NODE,\n"
+              "KVCTL_ROLLING_HOST and KVCTL_ROLLING_ADDRESS, but no standard input.\n"
+              "\n"
+              "The run stops at the first failure, and says which nodes are left. Within a day,\n"
+              "the same command line continues it, also from another machine. rc is that of a\n"
+              "COMMAND that failed; 3 for an unknown node, 4 if another run is under way, 10 if\n"
+              "the cluster can never spare a node, and 12 if a wait did not end in time.",
+          .examples = {"kvctl rolling -- ssh root@{host} systemctl restart kvd@{node}",
+                       "kvctl rolling n2 --node-timeout 1h -- ssh root@{host} shutdown -r +1"},
+          .max_arguments = CommandSpec::kAnyNumber,
+          .choices = "NODE",
+          .options = {{"node-timeout", 0, "DUR", "", "limits COMMAND and each wait; default 15m"},
+                      {"start-over", 0, "", "", "do not continue an unfinished run"},
+                      {"no-lock", 0, "", "", "write no lock or progress, as in a standby"}}};
+}
+
+}  // namespace kvd::kvctl

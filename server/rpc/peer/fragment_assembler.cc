@@ -1,0 +1,57 @@
+#include "server/rpc/peer/fragment_assembler.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/codec/wire_frame.h"
+#include "server/rpc/transport/channel.h"
+
+namespace kvd::rpc {
+
+FragmentAssembler::Incoming FragmentAssembler::Take(peer_pb::Frame& wire, Instant now) {
+  // Each empty frame wakes all shards, and a fast link has thousands of fragments a second.
+  constexpr Duration kSignOfLifeEvery = std::chrono::milliseconds(20);
+  if (!wire.has_envelope() && wire.fragments_received() != 0) return {.is_for_node = false};
+  const std::string& fragment = wire.fragment();
+  const size_t bytes = wire.ByteSizeLong() - fragment.size();
+  Incoming in{.frame = rpc::Take(wire), .bytes = bytes};
+  if (!in.frame || fragment.empty()) return in;
+  if (fragments_.size() + fragment.size() > size_t{kMaxFrameBytes}) {
+    in.frame.reset();
+  } else {
+    fragments_ += fragment;
+    if (wire.is_last_fragment()) {
+      in.bytes += fragments_.size();
+      if (!AddJoined(*in.frame)) in.frame.reset();
+    } else if (in.frame->empty()) {
+      in.is_for_node = now >= sign_of_life_at_ + kSignOfLifeEvery;
+      if (in.is_for_node) sign_of_life_at_ = now;
+    }
+  }
+  return in;
+}
+
+// The envelope and the state of the log stay those of `frame`, because they must never go back.
+bool FragmentAssembler::AddJoined(node::Frame& frame) {
+  WireFrame wire;
+  if (!wire.Renew().ParseFromString(std::exchange(fragments_, {}))) return false;
+  std::optional<node::Frame> joined = rpc::Take(wire.frame());
+  if (!joined) return false;
+  const bool has_beats = std::ranges::any_of(joined->raft, [](const node::GroupMessage& each) {
+    return std::holds_alternative<raft::Beat>(each.message.body);
+  });
+  // The heartbeat cannot vouch for the freshness of beats that are older than itself.
+  if (frame.heartbeat && has_beats) frame.heartbeat->settled = 0;
+  frame.reply_now = frame.reply_now || joined->reply_now;
+  std::ranges::move(joined->raft, std::back_inserter(frame.raft));
+  std::ranges::move(joined->forwards, std::back_inserter(frame.forwards));
+  std::ranges::move(joined->replies, std::back_inserter(frame.replies));
+  std::ranges::move(joined->chunks, std::back_inserter(frame.chunks));
+  return true;
+}
+
+}  // namespace kvd::rpc
