@@ -330,54 +330,65 @@ Result<> ManageAccess(Session& session, const CommandLine& line) {
   return UsageFailure(fmt::format("usage: kvctl access {}{}", verb->name, verb->usage));
 }
 
+constexpr std::string_view kAccessHelpText =
+    "Manages the access policy, which decides what each client may do. This command\n"
+    "requires mutual TLS and the admin right.\n"
+    "  show [IDENTITY]         list the rules, Redis users and revocations\n"
+    "  grant IDENTITY RIGHTS   set the identity's rights on --prefix or --all-keys\n"
+    "  remove IDENTITY         delete the identity's rule for --prefix or --all-keys\n"
+    "  revoke IDENTITY         deny the identity all access\n"
+    "  unrevoke IDENTITY       cancel a revocation\n"
+    "  user IDENTITY           create and print a new password for the Redis port\n"
+    "  adopt                   move auth.rules and resp.users into the cluster\n"
+    "  export                  print the whole policy as YAML\n"
+    "  import                  replace the rules and users with those in --file\n"
+    "  wait                    wait until all nodes enforce the latest change\n"
+    "\n"
+    "IDENTITY is client/NAME, admin/NAME or a URI. In a rule, it may end with the\n"
+    "wildcard *. To revoke a single private key instead of a whole identity, give\n"
+    "sha256:HEX or --certificate. RIGHTS is none, or a comma-separated list of read,\n"
+    "write and admin. A client has only the rights that it was granted, and removing\n"
+    "a grant never adds a right.\n"
+    "\n"
+    "A rule for a prefix grants rights in one Redis database, which is database 0\n"
+    "unless you give --db. Without --db, the rule also limits the rights that\n"
+    "broader rules grant on that prefix in the other databases.\n"
+    "\n"
+    "Exit code 0 means that all nodes enforce the change, even on open connections.\n"
+    "Exit code 12 means that the change is committed, but the nodes named in the\n"
+    "error have not confirmed it yet.";
+
 }  // namespace
 
 CommandSpec AccessCommand() {
-  return {
-      .name = "access",
-      .run = ManageAccess,
-      .usage = "show | grant | revoke | user | ... [IDENTITY [RIGHTS]]",
-      .text = "show and change who may do what",
-      .more =
-          "  show [IDENTITY]         the rules, Redis users and revocations\n"
-          "  grant IDENTITY RIGHTS   set its rights on --prefix or --all-keys\n"
-          "  remove IDENTITY         delete its rule for --prefix or --all-keys\n"
-          "  revoke IDENTITY         take all rights; of one key: sha256:HEX, --certificate\n"
-          "  unrevoke IDENTITY       undo that\n"
-          "  user IDENTITY           print a new password for the Redis port\n"
-          "  adopt                   move auth.rules and resp.users into the cluster\n"
-          "  export, import          all of it as YAML: to standard output, from --file\n"
-          "  wait                    until all nodes enforce the latest change\n"
-          "\n"
-          "IDENTITY is client/NAME, admin/NAME or a URI; in a rule it may end in *. RIGHTS\n"
-          "is none, or some of read,write,admin. It needs mutual TLS and the right admin.\n"
-          "A client has only what it was granted, and removing a grant never adds a right.\n"
-          "A prefix grants in one database of the Redis port: that of --db, or else 0.\n"
-          "Without --db it also limits what wider rules give in the other databases.\n"
-          "rc 0: all nodes enforce the change, also on open connections. rc 12: it is\n"
-          "decided, but the named nodes have not confirmed it.",
-      .examples = {"kvctl access grant client/billing read,write --prefix billing/",
-                   "kvctl access revoke client/billing", "kvctl access show"},
-      .min_arguments = 1,
-      .max_arguments = 3,
-      .choices =
-          "show|grant|remove|revoke|unrevoke|user|adopt|export|import|wait IDENTITY "
-          "read|write|read,write|read,write,admin|none",
-      .options = {kKeyPrefix,
-                  {"all-keys", 0, "", "", "the rule is for all keys"},
-                  {.name = "certificate",
-                   .value = "FILE",
-                   .text = "revoke: the key of this certificate",
-                   .once = true},
-                  {"unlisted", 0, "", "", "grant, revoke: though the name is not known"},
-                  {"password-file", 0, "FILE", "", "user: take this password; -: standard input"},
-                  {"keep-old", 0, "", "", "user: its other passwords stay valid"},
-                  {"remove", 0, "", "", "user: remove it"},
-                  {.name = "file",
-                   .value = "FILE",
-                   .text = "import: from here; -: standard input",
-                   .once = true},
-                  {"if-revision", 0, "N", "", "import: only if the access is at revision N"}}};
+  return {.name = "access",
+          .run = ManageAccess,
+          .usage = "show | grant | revoke | user | ... [IDENTITY [RIGHTS]]",
+          .text = "show or change access rules, users and revocations",
+          .more = kAccessHelpText,
+          .examples = {"kvctl access grant client/billing read,write --prefix billing/",
+                       "kvctl access revoke client/billing", "kvctl access show"},
+          .min_arguments = 1,
+          .max_arguments = 3,
+          .choices =
+              "show|grant|remove|revoke|unrevoke|user|adopt|export|import|wait IDENTITY "
+              "read|write|read,write|read,write,admin|none",
+          .options = {
+              kKeyPrefix,
+              {"all-keys", 0, "", "", "apply the rule to all keys"},
+              {.name = "certificate",
+               .value = "FILE",
+               .text = "revoke: revoke the key of this certificate",
+               .once = true},
+              {"unlisted", 0, "", "", "grant, revoke: accept an unknown identity"},
+              {"password-file", 0, "FILE", "", "user: read the password from FILE or stdin (-)"},
+              {"keep-old", 0, "", "", "user: keep the old passwords valid"},
+              {"remove", 0, "", "", "user: delete the user"},
+              {.name = "file",
+               .value = "FILE",
+               .text = "import: read from FILE or stdin (-)",
+               .once = true},
+              {"if-revision", 0, "N", "", "import: only if the policy is at revision N"}}};
 }
 
 }  // namespace kvd::kvctl

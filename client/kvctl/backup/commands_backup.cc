@@ -324,31 +324,47 @@ Result<> RunBackup(Session& session, const CommandLine& line) {
   return action->run(session, line);
 }
 
+constexpr std::string_view kBackupHelpText =
+    "\"create\" adds a full backup to the directory DIR, but stores only the values\n"
+    "that DIR does not have yet. If DIR is -, the backup goes to standard output. A\n"
+    "backup contains every write that was acknowledged before the command began. If\n"
+    "it is interrupted, run the command again.\n"
+    "\n"
+    "A backup shows all keys as they were at a single moment. For this it takes a\n"
+    "cut, which is a snapshot of all partitions that briefly pauses all writes. A\n"
+    "client that may read only its --prefix uses a snapshot of that prefix instead.\n"
+    "With --no-cut, a backup can miss keys that a program moves while it runs.\n"
+    "\n"
+    "With --frequent, kvctl skips unchanged partitions, and checks reused files only\n"
+    "once a day. If a new backup has lost half of the keys, kvctl pins the fullest\n"
+    "backup of the last day for a week.\n"
+    "\n"
+    "The other subcommands do not need a cluster:\n"
+    "  list     lists the backups in DIR\n"
+    "  verify   names every damaged file, and exits with code 11 if there is one\n"
+    "  prune    deletes old backups, after verifying those that it keeps\n"
+    "  pin      protects a backup from prune\n"
+    "  unpin    removes that protection\n"
+    "\n"
+    "\"prune\" keeps the latest N backups of each cluster and prefix, every backup\n"
+    "that a --keep-* option selects, and those that are pinned or renamed. Of each\n"
+    "hour, day or week, it keeps the last backup. TIME takes the units s, min, h, d,\n"
+    "w, mo (31 days) and y.\n"
+    "\n"
+    "There is no time limit by default. If you set --timeout and it expires, the\n"
+    "exit code is 12.";
+
 }  // namespace
 
 CommandSpec BackupCommand() {
   static const std::string rate =
-      "create: per second, default " + std::string(kDefaultBackupRate) + "; 0: no limit";
+      "create: bytes/s (default " + std::string(kDefaultBackupRate) + "; 0 is no limit)";
   return {
       .name = "backup",
       .run = RunBackup,
       .usage = "create|list|verify|prune|pin|unpin DIR",
       .text = "back up a running cluster, and manage the backups",
-      .more =
-          "create adds a whole backup to DIR, and stores only values that DIR lacks. It has\n"
-          "every write that was acknowledged before the command began, and shows all keys\n"
-          "at one moment. For that it takes a cut, which pauses all writes briefly. A\n"
-          "client that may read only --prefix takes a snapshot instead, which lasts for ten\n"
-          "minutes. With --no-cut, a backup can lack keys that a program moves meanwhile.\n"
-          "After an interruption, run it again. - is a pipe. --frequent skips unchanged\n"
-          "partitions, and checks reused files only daily. A backup that has lost half of\n"
-          "the keys pins the fullest one of the last day for a week.\n"
-          "\n"
-          "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
-          "the latest N backups of each cluster and prefix, those of any --keep-*, and\n"
-          "those that are pinned or renamed. It verifies them first. There is no time limit\n"
-          "unless --timeout is given: rc 12 if it is over. TIME has the units s, min, h, d,\n"
-          "w, mo (31 days) and y.",
+      .more = kBackupHelpText,
       .examples = {"kvctl backup create backups", "kvctl backup list backups",
                    "kvctl backup verify backups", "kvctl backup prune backups --keep 7",
                    "kvctl backup prune backups --keep-within 30d", "kvctl backup pin backups",
@@ -362,17 +378,17 @@ CommandSpec BackupCommand() {
                    .choices = "KEY",
                    .once = true},
                   {"rate", 0, "SIZE", "", rate},
-                  {"cut", 0, "", "", "create: all keys at one moment (the default)"},
-                  {"no-cut", 0, "", "", "create: each partition at its own moment"},
-                  {"frequent", 0, "", "", "create: cheap enough for every five minutes"},
-                  {"metrics-file", 0, "FILE", "", "create: metrics of a success, for Prometheus"},
-                  {"backup", 0, "NAME", "", "verify, pin, unpin: this backup"},
-                  {"keep", 0, "N", "", "prune: how many backups stay, 1 or more"},
-                  {"keep-within", 0, "TIME", "", "prune: keep those of TIME before the latest"},
-                  {"keep-hourly", 0, "N", "", "prune: keep the last of each of N hours"},
-                  {"keep-daily", 0, "N", "", "prune: the same for days, in UTC"},
-                  {"keep-weekly", 0, "N", "", "prune: the same for weeks"},
-                  {"dry-run", 0, "", "", "prune: name the backups that would go"},
+                  {"cut", 0, "", "", "create: read all keys at one moment (default)"},
+                  {"no-cut", 0, "", "", "create: read each partition separately"},
+                  {"frequent", 0, "", "", "create: do less work, to run every 5 minutes"},
+                  {"metrics-file", 0, "FILE", "", "create: write Prometheus metrics on success"},
+                  {"backup", 0, "NAME", "", "verify, pin, unpin: act on this backup"},
+                  {"keep", 0, "N", "", "prune: keep the latest N backups (at least 1)"},
+                  {"keep-within", 0, "TIME", "", "prune: keep all within TIME of the latest"},
+                  {"keep-hourly", 0, "N", "", "prune: keep one backup per hour for N hours"},
+                  {"keep-daily", 0, "N", "", "prune: keep one per day (UTC) for N days"},
+                  {"keep-weekly", 0, "N", "", "prune: keep one per week for N weeks"},
+                  {"dry-run", 0, "", "", "prune: only list what would be deleted"},
                   kKeyEncoding}};
 }
 

@@ -432,70 +432,79 @@ Result<> Restore(Session& session, const CommandLine& line) {
   return Restoration(session, line, std::move(request)).Run();
 }
 
+constexpr std::string_view kRestoreHelpText =
+    "Writes the keys of the latest backup in DIR to the cluster. By default,\n"
+    "existing keys are kept and expired keys are skipped, and kvctl reports the\n"
+    "number of each. If a restore is interrupted, run it again. TIME must include a\n"
+    "time zone, as in 2030-01-31T12:00:00Z. See kvctl help backup for what a backup\n"
+    "contains.\n"
+    "\n"
+    "--overwrite replaces existing keys. It asks for confirmation if the backup is\n"
+    "from another cluster and keys would be overwritten, unless you give --yes.\n"
+    "--exact also deletes the keys that are not in the backup, and always asks. Stop\n"
+    "the clients first, because --exact exits with code 14 if keys change meanwhile.\n"
+    "Without a prefix, both options need --confirm. Both save the keys that they\n"
+    "replace or delete; see kvctl help undo.\n"
+    "\n"
+    "The access policy is restored before the keys. A cluster that already has keys\n"
+    "or rules gets only the revocations, and the cluster that the backup came from\n"
+    "keeps its policy unchanged. --access replaces the rules and users of any\n"
+    "cluster, after asking for confirmation.\n"
+    "\n"
+    "In the following cases, kvctl refuses to restore and exits with code 10. The\n"
+    "error names the option that overrides the refusal.\n"
+    "  - The keys would be less protected than in the cluster they came from.\n"
+    "  - The backup seems to follow a mass deletion, and you did not name it.\n"
+    "  - The backup is from another cluster, and this cluster has other keys.\n"
+    "  - Keys would get lower versions than they had in the original cluster.\n"
+    "\n"
+    "Nothing is written if the backup in DIR is damaged (exit code 11), or if the\n"
+    "cluster is too small (exit code 9). A backup from a pipe is checked only while\n"
+    "it is restored, so check it with --plan first. There is no time limit by\n"
+    "default. If you set --timeout and it expires, the exit code is 12.";
+
 }  // namespace
 
 CommandSpec RestoreCommand() {
-  return {
-      .name = "restore",
-      .run = Restore,
-      .usage = "DIR|- [--before TIME] [--prefix P] [--exact] [--dry-run]",
-      .text = "put the keys of a backup into any cluster",
-      .more =
-          "Keys that exist are kept, keys that have expired are left out, and both are\n"
-          "counted. After an interruption, run it again. For the moment that a backup\n"
-          "shows, see kvctl help backup. TIME has a zone, as in 2030-01-31T12:00:00Z.\n"
-          "\n"
-          "The access policy is restored before the keys. A cluster that has keys or rules\n"
-          "of its own gets only the revocations, and the backup's own cluster nothing.\n"
-          "--access replaces the rules and users of any cluster, and asks first.\n"
-          "\n"
-          "A restore refuses with rc 10, and names the option that overrides that, if:\n"
-          "- the keys would be less protected than in the backup's cluster;\n"
-          "- the backup seems to be from after a mass deletion, and is not named;\n"
-          "- the backup is of another cluster, and this one has other keys;\n"
-          "- keys would get lower versions than they had in the backup's cluster.\n"
-          "\n"
-          "--overwrite asks first if the backup is of another cluster and there are keys\n"
-          "to overwrite; --yes answers. With an empty prefix it needs --confirm.\n"
-          "\n"
-          "--exact also deletes the keys that the backup lacks, and always asks. Without a\n"
-          "prefix it needs --confirm. Stop the clients first: rc 14 if keys change.\n"
-          "Both save the keys that they displace; see kvctl help undo.\n"
-          "\n"
-          "Damage in DIR is rc 11, and a cluster that is too small rc 9, with nothing\n"
-          "written. A pipe is checked while it is restored; --plan checks it beforehand.\n"
-          "There is no time limit unless --timeout is given: rc 12 if it is over.",
-      .examples = {"kvctl restore backups", "kvctl restore backups --plan",
-                   "kvctl restore backups --prefix user: --overwrite",
-                   "kvctl restore backups --prefix user: --dry-run",
-                   "cat all.kvd | kvctl restore -"},
-      .min_arguments = 1,
-      .max_arguments = 1,
-      .choices = "FILE",
-      .options = {
-          {"backup", 0, "NAME", "", "this backup instead of the latest"},
-          {.name = "before",
-           .value = "TIME",
-           .text = "the latest backup that ended before TIME",
-           .once = true},
-          {.name = "prefix", .value = "P", .text = "only the keys that begin with P", .once = true},
-          {"overwrite", 0, "", "", "replace keys that exist"},
-          {"exact", 0, "", "", "replace them, and delete keys that are new"},
-          {.name = "into",
-           .value = "PREFIX",
-           .text = "put this unused prefix before each key",
-           .once = true},
-          {"from-cluster", 0, "CLUSTER", "", "the name or id of the backup's cluster"},
-          {"access", 0, "", "", "replace the cluster's own access rules"},
-          {"without-access", 0, "", "", "leave the access policy as it is"},
-          {"allow-lower-versions", 0, "", "", "restore although versions may repeat"},
-          {"confirm", 0, "CLUSTER", "", "its name, to overwrite if P is empty"},
-          {"dry-run", 0, "", "", "name keys that are missing, differ or are new"},
-          {"plan", 0, "", "", "check, and write nothing; needs no cluster"},
-          {"skip-damaged", 0, "", "", "restore what is sound, and end with rc 11"},
-          kNoUndo,
-          kUndoDir,
-          kKeyEncoding}};
+  return {.name = "restore",
+          .run = Restore,
+          .usage = "DIR|- [--before TIME] [--prefix P] [--exact] [--dry-run]",
+          .text = "restore the keys of a backup into any cluster",
+          .more = kRestoreHelpText,
+          .examples = {"kvctl restore backups", "kvctl restore backups --plan",
+                       "kvctl restore backups --prefix user: --overwrite",
+                       "kvctl restore backups --prefix user: --dry-run",
+                       "cat all.kvd | kvctl restore -"},
+          .min_arguments = 1,
+          .max_arguments = 1,
+          .choices = "FILE",
+          .options = {
+              {"backup", 0, "NAME", "", "restore this backup instead of the latest"},
+              {.name = "before",
+               .value = "TIME",
+               .text = "use the last backup that ended before TIME",
+               .once = true},
+              {.name = "prefix",
+               .value = "P",
+               .text = "restore only the keys that begin with P",
+               .once = true},
+              {"overwrite", 0, "", "", "overwrite existing keys"},
+              {"exact", 0, "", "", "also delete keys that are not in the backup"},
+              {.name = "into",
+               .value = "PREFIX",
+               .text = "add this unused prefix to each restored key",
+               .once = true},
+              {"from-cluster", 0, "CLUSTER", "", "accept a backup of this cluster (name or id)"},
+              {"access", 0, "", "", "replace the cluster's own access rules"},
+              {"without-access", 0, "", "", "do not restore the access policy"},
+              {"allow-lower-versions", 0, "", "", "restore even if key versions may repeat"},
+              {"confirm", 0, "CLUSTER", "", "the cluster's name, to overwrite all keys"},
+              {"dry-run", 0, "", "", "only list missing, different and new keys"},
+              {"plan", 0, "", "", "only check the backup; needs no cluster"},
+              {"skip-damaged", 0, "", "", "restore the intact part; exit with code 11"},
+              kNoUndo,
+              kUndoDir,
+              kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

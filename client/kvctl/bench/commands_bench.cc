@@ -210,51 +210,60 @@ Result<> Bench(Session& session, const CommandLine& line) {
   return Bencher(session, std::move(plan)).Run();
 }
 
+constexpr std::string_view kBenchHelpText =
+    "Loads the records unless they already exist, and then runs a YCSB workload:\n"
+    "  a   50% reads, 50% updates\n"
+    "  b   95% reads, 5% updates\n"
+    "  c   100% reads\n"
+    "  d   95% reads, mostly of the latest records, 5% inserts\n"
+    "  e   95% scans of 1 to 100 records in key order, 5% inserts\n"
+    "  f   50% reads, 50% read-modify-writes (rmw)\n"
+    "\n"
+    "A read-modify-write succeeds only if the key still has the version that was\n"
+    "read, and is retried otherwise.\n"
+    "\n"
+    "The records are stored in the keys bench/000000000000000000 and up, and the\n"
+    "workloads d and e add more of them. No other keys are touched. The records\n"
+    "remain for the next run. --clean deletes them, including those of earlier runs.\n"
+    "\n"
+    "By default, each thread starts an operation as soon as its previous one ends.\n"
+    "With --rate, operations are scheduled at a fixed rate, and latency is measured\n"
+    "from the scheduled time, even if no thread was free then.\n"
+    "\n"
+    "Latencies cover only the operations that were answered, and failures are\n"
+    "counted separately. If the outcome of a write is unknown, the exit code is 7.\n"
+    "After other failures, it is the code of the first error. --timeout applies to\n"
+    "each operation. Ctrl-C ends the run and prints the results so far.";
+
 }  // namespace
 
 CommandSpec BenchCommand() {
   return {.name = "bench",
           .run = Bench,
           .usage = "[--workload NAME] [--threads N] [--duration D] [--rate N]",
-          .text = "put a load on the cluster, and measure it",
-          .more =
-              "Loads records first, unless they are there; then runs a workload of YCSB:\n"
-              "  a  50% read 50% update     b  95% read 5% update     c  100% read\n"
-              "  d  95% read 5% insert, of the latest records         f  50% read 50% rmw\n"
-              "  e  95% scan 5% insert; a scan reads 1 to 100 records in key order\n"
-              "rmw writes only over the version that it read, and begins again if somebody\n"
-              "else wrote.\n"
-              "\n"
-              "What it writes are the keys bench/000000000000000000 and on, as many as there\n"
-              "are records (d and e add some). It touches no other key, and leaves the\n"
-              "records for the next run; --clean deletes them, those of an earlier run too.\n"
-              "\n"
-              "Without --rate a thread does one operation after another. With it so many are\n"
-              "due per second, and their latency counts from when they were due, whether or not\n"
-              "a thread was free. Latencies are of what was answered, failures are counted\n"
-              "beside them: then rc is 7 if the outcome of a write is unknown, else that of the\n"
-              "first error. --timeout is of each operation. Ctrl-C ends the run and prints the\n"
-              "figures so far.",
+          .text = "run a benchmark against the cluster",
+          .more = kBenchHelpText,
           .examples = {"kvctl bench --workload b --threads 32 --duration 30s",
                        "kvctl bench --workload c --threads 1,16,64 --pipeline",
                        "kvctl bench --mix read=80,update=20 --keys uniform --rate 5000",
                        "kvctl bench --no-load --no-run --clean"},
-          .options = {{"workload", 0, "NAME", "", "a to f; default a", false, "a|b|c|d|e|f"},
-                      {"mix", 0, "KIND=%,..", "", "or shares of read, update, insert, rmw, scan"},
-                      {"keys", 0, "HOW", "", "zipf uniform latest; default as in YCSB", false,
+          .options = {{"workload", 0, "NAME", "", "YCSB workload from a to f (default a)", false,
+                       "a|b|c|d|e|f"},
+                      {"mix", 0, "KIND=%,..", "", "custom mix of read, update, insert, rmw, scan"},
+                      {"keys", 0, "HOW", "", "zipf, uniform or latest (default as in YCSB)", false,
                        "zipf|uniform|latest"},
-                      {"records", 0, "N", "", "default 100000"},
-                      {"key-size", 0, "SIZE", "", "default 24"},
-                      {"value-size", 0, "SIZE", "", "default 1KiB; random bytes"},
-                      {"ttl", 0, "DUR", "", "what the run writes expires after so long"},
-                      {"threads", 0, "N[,N..]", "", "at once, default 16; several: a run each"},
-                      {"duration", 0, "DUR", "", "of each run, default 10s"},
-                      {"rate", 0, "N", "", "operations per second, of all threads together"},
-                      {"pipeline", 0, "", "", "by callbacks; else a thread for each caller"},
-                      {"seed", 0, "N", "", "the same seed, the same operations; default 1"},
-                      {"prefix", 0, "TEXT", "", "of the keys, bench/ or longer; default bench/"},
-                      {"no-load", 0, "", "", "the records are there"},
-                      {"no-run", 0, "", "", "only load, or clean"},
+                      {"records", 0, "N", "", "number of records (default 100000)"},
+                      {"key-size", 0, "SIZE", "", "size of each key (default 24)"},
+                      {"value-size", 0, "SIZE", "", "size of each random value (default 1KiB)"},
+                      {"ttl", 0, "DUR", "", "let the keys that the run writes expire after DUR"},
+                      {"threads", 0, "N[,N..]", "", "concurrency (default 16); one run for each N"},
+                      {"duration", 0, "DUR", "", "length of each run (default 10s)"},
+                      {"rate", 0, "N", "", "total operations per second of all threads"},
+                      {"pipeline", 0, "", "", "use callbacks instead of one thread per caller"},
+                      {"seed", 0, "N", "", "seed that determines the operations (default 1)"},
+                      {"prefix", 0, "TEXT", "", "key prefix; must begin with the default, bench/"},
+                      {"no-load", 0, "", "", "skip loading, because the records exist"},
+                      {"no-run", 0, "", "", "skip the workload, and only load or clean"},
                       {"clean", 0, "", "", "delete the records afterwards"}}};
 }
 

@@ -279,28 +279,34 @@ Result<> Cert(Session& session, const CommandLine& line) {
 }  // namespace
 
 CommandSpec CertCommand() {
-  return {.name = "cert",
-          .run = Cert,
-          .usage = "init CLUSTER-FILE | issue ROLE/NAME | show FILE",
-          .text = "make the certificates of a cluster",
-          .more =
-              "init makes an authority, a folder for each node to copy to its /etc/kvd, and a\n"
-              "certificate and a context for you as admin. issue makes one more folder, for\n"
-              "client/NAME, admin/NAME or node/NAME. show says whose a certificate is, and\n"
-              "when it expires. None of them asks the cluster or overwrites a file.",
-          .examples = {"kvctl cert init cluster.yaml", "kvctl cert issue client/billing",
-                       "kvctl cert issue node/n1 --config cluster.yaml --renew",
-                       "kvctl cert show kvd-certs/client/billing/cert.pem"},
-          .min_arguments = 2,
-          .max_arguments = 2,
-          .choices = "init|issue|show FILE",
-          .options = {
-              {"dir", 0, "DIR", "", "the authority's folder, default kvd-certs", false, "FILE"},
-              {"days", 0, "N", "", "how long certificates are valid, default 365"},
-              {"host", 0, "HOST[,..]", "", "further names of nodes, such as a balancer's", true},
-              {"admin", 0, "NAME", "", "init: your name, default $USER"},
-              {"config", 0, "FILE", "", "issue: the cluster file, which a node needs"},
-              {"renew", 0, "", "", "issue: move the folder aside, keep its hosts"}}};
+  return {
+      .name = "cert",
+      .run = Cert,
+      .usage = "init CLUSTER-FILE | issue ROLE/NAME | show FILE",
+      .text = "create and inspect the TLS certificates of a cluster",
+      .more =
+          "\"init\" creates a certificate authority (CA), and one directory for each node,\n"
+          "which you copy to /etc/kvd on that node. It also creates an admin certificate\n"
+          "and a context for you.\n"
+          "\n"
+          "\"issue\" creates a directory with one more certificate, for client/NAME,\n"
+          "admin/NAME or node/NAME.\n"
+          "\n"
+          "\"show\" prints whom a certificate identifies, and when it expires.\n"
+          "\n"
+          "None of these subcommands contacts the cluster or overwrites a file.",
+      .examples = {"kvctl cert init cluster.yaml", "kvctl cert issue client/billing",
+                   "kvctl cert issue node/n1 --config cluster.yaml --renew",
+                   "kvctl cert show kvd-certs/client/billing/cert.pem"},
+      .min_arguments = 2,
+      .max_arguments = 2,
+      .choices = "init|issue|show FILE",
+      .options = {{"dir", 0, "DIR", "", "the CA's directory (default kvd-certs)", false, "FILE"},
+                  {"days", 0, "N", "", "days that certificates are valid (default 365)"},
+                  {"host", 0, "HOST[,..]", "", "extra host names, such as a load balancer's", true},
+                  {"admin", 0, "NAME", "", "init: your name as admin (default $USER)"},
+                  {"config", 0, "FILE", "", "issue: the cluster file, required for a node"},
+                  {"renew", 0, "", "", "issue: move the old files aside, reuse their hosts"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -83,21 +83,22 @@ ErrorClass ClassOfError(const client::Error& error) {
 }
 
 constexpr std::array<ExitCodeMeaning, 15> kMeanings = {{
-    {ExitCode::kDone, "done"},
-    {ExitCode::kError, "any other error"},
-    {ExitCode::kUsage, "usage"},
-    {ExitCode::kNotFound, "no such key, node, job or backup"},
-    {ExitCode::kNotWritten, "a condition failed or a lock is held, nothing was written"},
-    {ExitCode::kUnreachable, "nobody reached, nothing was sent"},
-    {ExitCode::kRefused, "refused for now, nothing was applied"},
-    {ExitCode::kOutcomeUnknown, "outcome of a write unknown"},
-    {ExitCode::kNotPermitted, "not authenticated or not permitted"},
-    {ExitCode::kLimit, "a limit"},
-    {ExitCode::kUnsafe, "a change refused as unsafe"},
-    {ExitCode::kDamaged, "damaged data"},
-    {ExitCode::kDegraded, "degraded cluster, aborted job, lost lock, or not done in time"},
-    {ExitCode::kDifferent, "compare: different"},
-    {ExitCode::kStillChanging, "keys are still changing"},
+    {ExitCode::kDone, "The command succeeded."},
+    {ExitCode::kError, "An error occurred that has no code of its own."},
+    {ExitCode::kUsage, "The command line or a value is invalid."},
+    {ExitCode::kNotFound, "The key, node, job or backup does not exist."},
+    {ExitCode::kNotWritten, "A condition was not met, or the lock is taken. Nothing was written."},
+    {ExitCode::kUnreachable, "No node could be reached. Nothing was sent."},
+    {ExitCode::kRefused, "The request was refused for now. Nothing was applied."},
+    {ExitCode::kOutcomeUnknown, "The outcome of a write is unknown. It may have been applied."},
+    {ExitCode::kNotPermitted, "The client is not authenticated, or lacks permission."},
+    {ExitCode::kLimit, "A limit was reached, such as a size limit, overload or a full disk."},
+    {ExitCode::kUnsafe, "The change was refused as unsafe."},
+    {ExitCode::kDamaged, "Data is damaged."},
+    {ExitCode::kDegraded,
+     "The cluster is degraded, a job aborted, a lock was lost, or time ran out."},
+    {ExitCode::kDifferent, "kvctl compare found keys that differ."},
+    {ExitCode::kStillChanging, "Keys were still changing while the command ran."},
 }};
 
 }  // namespace

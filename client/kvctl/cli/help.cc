@@ -54,18 +54,18 @@ void AddCommand(const CommandSpec& command, ManualPage& page) {
 }
 
 constexpr std::string_view kFirstSteps =
-    "kvctl: read and write a kvd cluster, see how it is, and change it.\n"
+    "kvctl reads and writes the keys of a kvd cluster, and manages the cluster.\n"
     "\n"
     "usage: kvctl [OPTIONS] COMMAND [ARGUMENTS]\n"
     "\n"
     "To begin:\n"
-    "  $ kvd --dev --background    start a node to try\n"
+    "  $ kvd --dev --background    start a local node for testing\n"
     "  $ kvctl put foo bar         write a value\n"
-    "  $ kvctl get foo             read it\n"
-    "  $ kvctl ring                the members of the cluster\n"
+    "  $ kvctl get foo             read the value\n"
+    "  $ kvctl ring                show the members of the cluster\n"
     "  $ kvctl keys                list the keys\n"
-    "  $ kvctl status              is the cluster healthy?\n"
-    "  $ kvctl help COMMAND        the options of a command, and examples\n"
+    "  $ kvctl status              check the health of the cluster\n"
+    "  $ kvctl help COMMAND        show a command's options and examples\n"
     "\n";
 
 }  // namespace
@@ -84,8 +84,7 @@ std::string ShortHelp() {
     }
     out += fmt::format(" {}", command.name);
   }
-  return out +
-         "\n\nkvctl help --all has examples, the options, the variables and the exit codes.\n";
+  return out + "\n\nRun kvctl help --all for examples, global options, variables and exit codes.\n";
 }
 
 std::string GeneralHelp() {
@@ -106,7 +105,7 @@ std::string GeneralHelp() {
   for (const auto& [code, text] : ExitCodeMeanings()) {
     out += fmt::format("  {:>2}  {}\n", static_cast<int>(code), text);
   }
-  out += "\nkvctl help COMMAND says more.\n";
+  out += "\nRun kvctl help COMMAND for the details of a command.\n";
   return out;
 }
 
@@ -117,7 +116,7 @@ std::string CommandHelp(const CommandSpec& command) {
   if (!command.options.empty()) out += "\nOptions:\n" + OptionList(command.options);
   out += "\nExamples:\n";
   for (const std::string_view example : command.examples) out += fmt::format("  $ {}\n", example);
-  out += "\nOptions of all commands: kvctl help --all\n";
+  out += "\nRun kvctl help --all for the global options and the exit codes (rc).\n";
   return out;
 }
 
@@ -125,22 +124,23 @@ std::string Manual(std::string_view date) {
   ManualPage page({.name = "kvctl",
                    .section = "1",
                    .date = date,
-                   .text = "read, write, watch and change a kvd cluster"});
+                   .text = "read, write and watch keys, and manage a kvd cluster"});
   page.Section("SYNOPSIS");
   page.Typed("kvctl [OPTIONS] COMMAND [ARGUMENTS]");
   page.Section("DESCRIPTION");
   page.Text(
-      "kvctl is the client of kvd, a distributed key-value store. Keys and values are bytes. Any\n"
-      "node answers for any key: the endpoints are only whom to ask first.\n"
+      "kvctl is the command-line client of kvd, a distributed key-value store. Keys\n"
+      "and values can contain any bytes. Any node can answer a request for any key, so\n"
+      "the endpoints only determine which nodes kvctl contacts first.\n"
       "\n"
-      "Results go to standard output, everything else to standard error. With -o json results and\n"
-      "errors are objects, one a line; fields are only ever added. Colour, questions and lines "
-      "that\n"
-      "are redrawn are for terminals alone.");
+      "Results go to standard output, and all other messages go to standard error.\n"
+      "With -o json, each result or error is one JSON object on one line. Later\n"
+      "releases may add fields, but never remove them. kvctl uses colour, asks\n"
+      "questions and redraws lines only on a terminal.");
   page.Section("OPTIONS");
   page.Text(
-      "They may stand before or after the command. A variable holds where the option is not "
-      "given.");
+      "These options can appear before or after the command. If an option is not\n"
+      "given, kvctl uses the environment variable shown in parentheses.");
   AddOptions(GlobalOptions(), page);
   page.Section("COMMANDS");
   for (const CommandSpec& command : Commands()) AddCommand(command, page);

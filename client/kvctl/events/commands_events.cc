@@ -132,53 +132,61 @@ Result<> RunEventsVerb(Session& session, const CommandLine& line) {
   return verb->run(session, line, log);
 }
 
+constexpr std::string_view kEventsHelpText =
+    "An event log is a sequence of values at the positions 1, 2, 3 and so on. Its\n"
+    "name must contain a tag in braces, as in {orders}/events. To append an event\n"
+    "atomically with other writes, use kvctl txn.\n"
+    "\n"
+    "\"append\" adds an event and prints its position. Give the value as for\n"
+    "kvctl put. If the exit code is 7, the outcome is unknown, and the error\n"
+    "includes a request id. Retry with that id in --request-id to append the event\n"
+    "at most once.\n"
+    "\n"
+    "\"read\" prints one line for each event, with the position, a tab, and the value,\n"
+    "escaped as in kvctl scan. It starts at the oldest remaining event, or after the\n"
+    "position in --after. It never skips an event, and exits with code 10 if the\n"
+    "next event is gone or the log ends before --after. With --follow, it waits for\n"
+    "new events, even through outages, until it reaches --limit or --timeout. It\n"
+    "then exits with code 0, or with code 12 during an outage.\n"
+    "\n"
+    "\"trim\" deletes the oldest events, and the others keep their positions. It also\n"
+    "works on a full disk. --timeout applies to each step of 2000 events.\n"
+    "\n"
+    "\"repair\" fixes the log's counter, which is stored in the key LOG. If the\n"
+    "counter is too low or is not a number, it is set to the position of the last\n"
+    "event. It is never lowered. If kvctl cannot be sure of the last position, it\n"
+    "exits with code 10, and you must give that position with --position.";
+
 }  // namespace
 
 CommandSpec EventsCommand() {
-  return {.name = "events",
-          .run = RunEventsVerb,
-          .usage = "append LOG VALUE | read LOG | trim LOG | repair LOG",
-          .text = "append to an event log, read it, trim it, or repair it",
-          .more =
-              "An event log has values at the positions 1, 2, 3 and so on. Its name contains a\n"
-              "tag in braces. To append together with other writes, use kvctl txn.\n"
-              "\n"
-              "append prints the new position. The value is given as for kvctl put. After rc 7,\n"
-              "--request-id with the id that is then printed appends it at most once.\n"
-              "\n"
-              "read prints a line per event: the position, a tab, the value, escaped as by\n"
-              "kvctl scan. It begins with the oldest event that exists, or behind --after. It\n"
-              "never skips an event: rc 10 if the next one is gone, or if the log ends before\n"
-              "--after. With --follow it waits for new events and through outages, until\n"
-              "--limit or --timeout ends it: rc 0, or 12 during an outage.\n"
-              "\n"
-              "trim deletes the oldest events. The others keep their positions. It works on a\n"
-              "full disk. --timeout applies to each step of 2000 events.\n"
-              "\n"
-              "repair sets the counter, which is the key LOG, to the last event if it is behind\n"
-              "or not a number. It never lowers a counter. It refuses with rc 10 if it cannot\n"
-              "be sure of the last position, which --position then names.",
-          .examples = {"kvctl events append {orders}/events \"placed 17\"",
-                       "kvctl events read {orders}/events --after 0 --limit 100",
-                       "kvctl events read {orders}/events --follow -o json",
-                       "kvctl events trim {orders}/events --through 1",
-                       "kvctl events repair {orders}/events"},
-          .min_arguments = 1,
-          .max_arguments = 3,
-          .prints_bytes = true,
-          .choices = "append|read|trim|repair KEY VALUE",
-          .options = {{"file", 0, "FILE", "", "append: the value is the file's content"},
-                      {"empty", 0, "", "", "append: the value has 0 bytes"},
-                      {"ttl", 0, "TTL", "", "append: the event expires after 30s, 7d, 1y"},
-                      {"expires-at", 0, "TIME", "", "append: it expires at 2030-01-31T12:00:00Z"},
-                      kIfLockHeld,
-                      kRequestId,
-                      {"after", 0, "POSITION", "", "read: the last event that you have; 0: none"},
-                      {"limit", 0, "N", "", "read: stop after N events"},
-                      {"follow", 'f', "", "", "read: wait for new events"},
-                      {"through", 0, "POSITION", "", "trim: the last event to delete"},
-                      {"position", 0, "POSITION", "", "repair: the last position that was used"},
-                      kKeyEncoding}};
+  return {
+      .name = "events",
+      .run = RunEventsVerb,
+      .usage = "append LOG VALUE | read LOG | trim LOG | repair LOG",
+      .text = "append to an event log, read it, trim it, or repair it",
+      .more = kEventsHelpText,
+      .examples = {"kvctl events append {orders}/events \"placed 17\"",
+                   "kvctl events read {orders}/events --after 0 --limit 100",
+                   "kvctl events read {orders}/events --follow -o json",
+                   "kvctl events trim {orders}/events --through 1",
+                   "kvctl events repair {orders}/events"},
+      .min_arguments = 1,
+      .max_arguments = 3,
+      .prints_bytes = true,
+      .choices = "append|read|trim|repair KEY VALUE",
+      .options = {{"file", 0, "FILE", "", "append: read the value from FILE"},
+                  {"empty", 0, "", "", "append: use an empty value"},
+                  {"ttl", 0, "TTL", "", "append: expire after TTL, such as 30s or 7d"},
+                  {"expires-at", 0, "TIME", "", "append: expire at TIME (2030-01-31T12:00:00Z)"},
+                  kIfLockHeld,
+                  kRequestId,
+                  {"after", 0, "POSITION", "", "read: start after POSITION; 0 starts at 1"},
+                  {"limit", 0, "N", "", "read: stop after N events"},
+                  {"follow", 'f', "", "", "read: keep waiting for new events"},
+                  {"through", 0, "POSITION", "", "trim: delete up to and including POSITION"},
+                  {"position", 0, "POSITION", "", "repair: the last position that was used"},
+                  kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -25,18 +25,22 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr const char* kChanges =
-    "On a terminal shows what it would do, asks, and follows the job to its end.\n"
-    "Ctrl-C detaches, and the job goes on. Elsewhere it needs --yes, and prints the\n"
-    "job. rc 10 if it is refused because it is unsafe, 12 if the job was aborted.";
+    "The cluster makes this change in a background job. On a terminal, kvctl shows\n"
+    "the plan, asks for confirmation, and shows the job's progress until it ends.\n"
+    "Ctrl-C stops only kvctl, and the job continues. In a script, you must give\n"
+    "--yes, and kvctl prints the job without waiting for it unless you add --wait.\n"
+    "\n"
+    "The exit code is 10 if the change is refused as unsafe, and 12 if the job was\n"
+    "aborted.";
 
-constexpr OptionSpec kPlan{.name = "plan", .text = "show what it would do, and stop"};
-constexpr OptionSpec kWait{.name = "wait", .text = "follow the job to its end"};
+constexpr OptionSpec kPlan{.name = "plan", .text = "only show the plan, and change nothing"};
+constexpr OptionSpec kWait{.name = "wait", .text = "wait until the job has ended"};
 constexpr OptionSpec kZone{
-    .name = "zone", .value = "Z", .text = "where it will be, for the plan alone"};
+    .name = "zone", .value = "Z", .text = "the new node's zone, used only for the plan"};
 constexpr OptionSpec kAddress{
-    .name = "address", .value = "HOST:PORT", .text = "where to start it, for what is said of that"};
+    .name = "address", .value = "HOST:PORT", .text = "its address, used only in the start hint"};
 constexpr OptionSpec kFewerReplicas{.name = "accept-fewer-replicas",
-                                    .text = "even if too few nodes remain"};
+                                    .text = "proceed even if too few nodes remain"};
 
 using client::Change;
 using client::Job;
@@ -347,7 +351,7 @@ std::vector<CommandSpec> ChangeCommands() {
       {.name = "join",
        .run = Join,
        .usage = "NAME [--zone Z] [--address HOST:PORT]",
-       .text = "add a node",
+       .text = "add a node to the cluster",
        .more = kChanges,
        .examples = {"kvctl join n4 --zone rack-d", "kvctl join n4 --plan"},
        .min_arguments = 1,
@@ -357,7 +361,7 @@ std::vector<CommandSpec> ChangeCommands() {
        .run = Leave,
        .alias = "decommission",
        .usage = "NODE [--accept-fewer-replicas]",
-       .text = "let a node hand over what it has, and stop",
+       .text = "move a node's replicas to other nodes, and then stop it",
        .more = kChanges,
        .examples = {"kvctl leave n2", "kvctl leave n2 --yes --wait"},
        .min_arguments = 1,
@@ -367,19 +371,25 @@ std::vector<CommandSpec> ChangeCommands() {
       {.name = "remove",
        .run = Remove,
        .usage = "NODE --confirm NODE [--accept-fewer-replicas]",
-       .text = "give up a node that is lost",
-       .more = "Its replicas are made anew from those of other nodes. On a terminal shows what\n"
-               "it does, and follows the job to its end. Ctrl-C detaches, and the job goes on.\n"
-               "rc 10 if it is refused because it is unsafe, 12 if the job was aborted.",
+       .text = "remove a node that is permanently lost",
+       .more = "The cluster starts a background job that rebuilds the node's replicas from the\n"
+               "copies on other nodes. On a terminal, kvctl shows the plan and then the job's\n"
+               "progress until it ends. Ctrl-C stops only kvctl, and the job continues.\n"
+               "\n"
+               "The exit code is 10 if the removal is refused as unsafe, and 12 if the job was\n"
+               "aborted.",
        .examples = {"kvctl remove n3 --confirm n3", "kvctl remove n3 --plan"},
        .min_arguments = 1,
        .max_arguments = 1,
        .choices = "NODE",
-       .options = {{"confirm", 0, "NODE", "", "its name once more"}, kFewerReplicas, kPlan, kWait}},
+       .options = {{"confirm", 0, "NODE", "", "repeat the node's name to confirm"},
+                   kFewerReplicas,
+                   kPlan,
+                   kWait}},
       {.name = "replace",
        .run = Replace,
        .usage = "OLD NEW [--zone Z] [--address HOST:PORT]",
-       .text = "put a new node in the place of another",
+       .text = "replace a node with a new one",
        .more = kChanges,
        .examples = {"kvctl replace n3 n4"},
        .min_arguments = 2,
@@ -400,7 +410,8 @@ std::vector<CommandSpec> ChangeCommands() {
        .examples = {"kvctl replicas 3 --plan", "kvctl replicas 3 --yes --wait"},
        .min_arguments = 1,
        .max_arguments = 1,
-       .options = {{"accept-fewer-replicas", 0, "", "", "even if that lowers the number"},
+       .options = {{"accept-fewer-replicas", 0, "", "",
+                    "allow the number of replicas to be lowered"},
                    kPlan,
                    kWait}},
   };

@@ -139,18 +139,22 @@ CommandSpec JobsCommand() {
   return {.name = "jobs",
           .run = Jobs,
           .usage = "[ID|--node NODE] [--watch] [--abort]",
-          .text = "the changes under way, and the latest that ended",
+          .text = "list the running and recent changes of the cluster",
           .more =
-              "With ID that one, with --node those of that node; rc 3 if there is none. A job\n"
-              "that is aborted leads back to where it began. One that waits for its node to\n"
-              "call in has no ID yet, and is withdrawn with --node.",
+              "A job is a change of the cluster that takes time, such as adding a node. Give\n"
+              "an ID to select one job, or --node to select the jobs of one node. The exit\n"
+              "code is 3 if there is no such job.\n"
+              "\n"
+              "Aborting a job returns the cluster to its state before the job. A job that is\n"
+              "still waiting for a new node to connect has no ID yet. To cancel it, use --node\n"
+              "with --abort.",
           .examples = {"kvctl jobs", "kvctl jobs 1 --watch", "kvctl jobs 1 --abort",
                        "kvctl jobs --node n4 --abort"},
           .max_arguments = 1,
           .choices = "JOB",
-          .options = {{"node", 0, "NODE", "", "those that concern this node"},
-                      {"watch", 0, "", "", "until it has ended, or all have"},
-                      {"abort", 0, "", "", "undo what it has done so far"}}};
+          .options = {{"node", 0, "NODE", "", "select the jobs that involve this node"},
+                      {"watch", 0, "", "", "show progress until the selected jobs have ended"},
+                      {"abort", 0, "", "", "abort the job, and revert what it has done"}}};
 }
 
 Result<> WaitForJob(Session& session, const std::string& number) {

@@ -71,15 +71,18 @@ CommandSpec MaintenanceCommand() {
           .usage = "NODE [--for TIME | --end]",
           .text = "let a node be down without being removed",
           .more =
-              "Suspends topology.remove_after for this node, which may be down already. The\n"
-              "maintenance ends by itself. Repeat the command to set another time. rc 10 if\n"
-              "the node is already being removed.",
+              "The cluster normally removes a node that has been down for longer than\n"
+              "topology.remove_after. This command suspends that rule for one node, which may\n"
+              "already be down. The maintenance ends automatically when its time is up. Repeat\n"
+              "the command to set a new duration.\n"
+              "\n"
+              "The exit code is 10 if the node is already being removed.",
           .examples = {"kvctl maintenance n2 --for 2h", "kvctl maintenance n2 --end"},
           .min_arguments = 1,
           .max_arguments = 1,
           .choices = "NODE",
-          .options = {{"for", 0, "TIME", "", "how long from now: 1h, at most 30d"},
-                      {"end", 0, "", "", "end it now"}}};
+          .options = {{"for", 0, "TIME", "", "duration from now (default 1h, at most 30d)"},
+                      {"end", 0, "", "", "end the maintenance now"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -331,34 +331,55 @@ Result<> WriteItems(Session& session, const CommandLine& line) {
   return ReportItems(session, line, reader.items().size(), *answer);
 }
 
+constexpr std::string_view kBatchHelpText =
+    "Applies either all of the items or none of them. Each argument, or each line of\n"
+    "the file or of standard input (-), is one item:\n"
+    "  put KEY VALUE       also takes --file, --empty, and the expiry options of put\n"
+    "  del KEY             succeeds even if the key does not exist\n"
+    "  incr KEY [BY]       works like kvctl incr, but does not print the sum\n"
+    "  ttl KEY --set TTL   also takes --expires-at or --clear; the key must exist\n"
+    "  check KEY           writes nothing, and only tests its conditions\n"
+    "  append LOG VALUE    appends an event; its conditions test the log's counter\n"
+    "\n"
+    "An item can have the conditions --if-absent, --if-exists, --if-version N and\n"
+    "--if-value TEXT. If a condition is not met, nothing is written, and the exit\n"
+    "code is 4. Quotes and comments within an item work as in a shell.\n"
+    "\n"
+    "A batch can have up to 1000 different keys, which must all be in one partition.\n"
+    "Keys are in the same partition if they contain the same tag in braces, such as\n"
+    "{u7}. For keys in different partitions, use kvctl txn.";
+
+constexpr std::string_view kTxnHelpText =
+    "Applies the items as one transaction, so either all of them take effect or none\n"
+    "does. The items are the same as for kvctl batch: put, del, incr, ttl, check and\n"
+    "append. A transaction can have up to 1000 different keys, in any partitions.\n"
+    "\n"
+    "If a condition is not met, nothing is written, and the exit code is 4. To get\n"
+    "the values or versions for the conditions, use kvctl get --with-meta, which\n"
+    "reads several keys atomically.\n"
+    "\n"
+    "All event logs that a transaction appends to must have the same tag. With\n"
+    "-o json, the output includes the positions of the new events.\n"
+    "\n"
+    "Up to 16 additional items can require that a prefix has no keys before the\n"
+    "writes are applied:\n"
+    "  check --prefix PREFIX --if-empty";
+
 }  // namespace
 
 CommandSpec BatchCommand() {
   return {.name = "batch",
           .run = WriteItems<client::BatchAnswer, &client::Client::Batch>,
           .usage = "ITEM... | - | --file FILE",
-          .text = "write keys of one partition, all or none",
-          .more =
-              "Each argument, or each line of the file or of standard input (-), is one item:\n"
-              "  put KEY VALUE       or --file, --empty; conditions and expiry as of kvctl put\n"
-              "  del KEY             with conditions; an absent key is no error\n"
-              "  incr KEY [BY]       as kvctl incr, but the sum is not printed\n"
-              "  ttl KEY --set TTL   or --expires-at, --clear; the key must exist\n"
-              "  check KEY           writes nothing; its conditions must hold\n"
-              "  append LOG VALUE    as kvctl events append; conditions apply to its counter\n"
-              "Conditions are --if-absent, --if-exists, --if-version N and --if-value TEXT.\n"
-              "Quotes and comments are those of shells.\n"
-              "\n"
-              "A batch has up to 1000 different keys of one partition. Keys share a partition\n"
-              "if they have the same tag in braces; for any keys, use kvctl txn. rc 4 if a\n"
-              "condition did not hold: then nothing is written.",
+          .text = "atomically write several keys of one partition",
+          .more = kBatchHelpText,
           .examples = {"kvctl batch \"put {u7}:cart book\" \"put {u7}:total 12\"",
                        "kvctl batch \"check {u7}:state --if-value paid\" \"del {u7}:cart\"",
                        R"(kvctl batch "put {u7}:cart '{\"item\": \"book\"}'")",
                        "kvctl batch --file order.txt"},
           .max_arguments = CommandSpec::kAnyNumber,
-          .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
-                      {"print-version", 0, "", "", "print the version written, not OK"},
+          .options = {{"file", 0, "FILE", "", "read the items from FILE, or from stdin if -"},
+                      {"print-version", 0, "", "", "print the new version instead of OK"},
                       kIfLockHeld,
                       kRequestId,
                       kKeyEncoding}};
@@ -368,23 +389,15 @@ CommandSpec TxnCommand() {
   return {.name = "txn",
           .run = WriteItems<client::TransactAnswer, &client::Client::Transact>,
           .usage = "ITEM... | - | --file FILE",
-          .text = "write any keys, all or none",
-          .more =
-              "The items are those of kvctl batch: put, del, incr, ttl, check and append.\n"
-              "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
-              "condition did not hold: then nothing is written. kvctl get reads several keys\n"
-              "at one moment, and with --with-meta shows their versions. All logs of a\n"
-              "transaction have the same tag. -o json shows the positions of its events.\n"
-              "\n"
-              "Up to 16 further items may check a prefix, as it is before the writes:\n"
-              "  check --prefix PREFIX --if-empty",
+          .text = "atomically write several keys of any partitions",
+          .more = kTxnHelpText,
           .examples = {"kvctl txn \"put alice 70\" \"put bob 30\"",
                        "kvctl txn \"put alice 60 --if-value 70\" \"put bob 40 --if-value 30\"",
                        "kvctl txn \"put order:7 book\" \"incr orders\"",
                        "kvctl txn \"put order:8 pen\" \"append {orders}/events 'placed 8'\"",
                        "kvctl txn --file order.txt"},
           .max_arguments = CommandSpec::kAnyNumber,
-          .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
+          .options = {{"file", 0, "FILE", "", "read the items from FILE, or from stdin if -"},
                       kIfLockHeld,
                       kRequestId,
                       kKeyEncoding}};

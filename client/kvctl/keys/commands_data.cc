@@ -167,6 +167,36 @@ Result<> Ttl(Session& session, const CommandLine& line) {
   return ShowTtl(session, key);
 }
 
+constexpr std::string_view kDelHelpText =
+    "Deletes the given keys. If one of them does not exist, the others are still\n"
+    "deleted, and the exit code is 3. A condition or a request id can be used only\n"
+    "with a single KEY. The exit code is 4 if the condition was not met.\n"
+    "\n"
+    "With --prefix, kvctl asks for confirmation unless you give --yes. It deletes up\n"
+    "to 1000 keys in one transaction. If there are more keys, or they keep changing,\n"
+    "it deletes them in batches until the prefix is empty, and warns if keys remain\n"
+    "after three passes. There is no time limit by default. If you set --timeout and\n"
+    "it expires, the exit code is 12. Run the command again to continue.\n"
+    "\n"
+    "With --atomic, kvctl either deletes the whole prefix in one transaction, or\n"
+    "deletes nothing and exits with code 9. With --no-atomic, it makes a single\n"
+    "pass, and keeps any key that is written after that pass has listed it.";
+
+constexpr std::string_view kTtlHelpText =
+    "Prints the time left until the key expires, or \"none\" if it never expires. With\n"
+    "-o json, the time is given in milliseconds.\n"
+    "\n"
+    "Changing the expiry time keeps the value, and gives the key a new version. A\n"
+    "TTL can be from 1ms to 100y. A TIME in the past deletes the key.\n"
+    "\n"
+    "--if-end makes the change depend on the key's current expiry time, its \"end\":\n"
+    "  none     only if the key has no expiry time\n"
+    "  set      only if the key has an expiry time\n"
+    "  before   only if the change makes the key expire later\n"
+    "  after    only if the change makes the key expire sooner\n"
+    "\n"
+    "The exit code is 3 if the key does not exist, and 4 if a condition was not met.";
+
 }  // namespace
 
 std::vector<CommandSpec> KeyCommands() {
@@ -175,21 +205,26 @@ std::vector<CommandSpec> KeyCommands() {
        .run = Put,
        .alias = "set",
        .usage = "KEY VALUE | KEY - | KEY --file FILE | KEY --empty",
-       .text = "write a value",
-       .more = "The value is the argument, standard input (-), a file, or empty. Standard\n"
-               "input is never read unless asked. A key or value that begins with a dash\n"
-               "goes after --. Prints OK once the write is durable; rc 4 if a condition did\n"
-               "not hold, rc 7 if it is not known whether the value was written: --request-id\n"
-               "with the id that is then printed writes it at most once. Without an option for\n"
-               "expiry the key does not expire, whatever was set before.",
+       .text = "write the value of a key",
+       .more = "Stores a value under KEY, and prints OK once the write is durable. Give the\n"
+               "value as an argument, with --file or --empty, or as - to read it from standard\n"
+               "input. kvctl never reads standard input unless you ask for it. Put -- before a\n"
+               "key or value that begins with a dash.\n"
+               "\n"
+               "The key never expires unless you give an expiry option, even if it had an\n"
+               "expiry time before. Use --keep-ttl to keep that time.\n"
+               "\n"
+               "The exit code is 4 if an --if condition was not met. It is 7 if kvctl cannot\n"
+               "tell whether the value was written. The error then includes a request id. Retry\n"
+               "with that id in --request-id, and the write is applied at most once.",
        .examples = {"kvctl put greeting \"hello world\"", "kvctl put photo:1 --file cat.jpg",
                     "date | kvctl put now -", "kvctl put lock me --if-absent",
                     "kvctl put session:7 alice --ttl 30m"},
        .min_arguments = 1,
        .max_arguments = 2,
        .choices = "KEY VALUE",
-       .options = {{"file", 0, "FILE", "", "the value is the file's content; -: stdin"},
-                   {"empty", 0, "", "", "the value has 0 bytes"},
+       .options = {{"file", 0, "FILE", "", "read the value from FILE, or from stdin if -"},
+                   {"empty", 0, "", "", "write an empty value"},
                    kTtl,
                    kTtlIfNew,
                    kKeepTtl,
@@ -199,7 +234,7 @@ std::vector<CommandSpec> KeyCommands() {
                    kIfVersion,
                    kIfValue,
                    kIfLockHeld,
-                   {"print-version", 0, "", "", "print the version written, not OK"},
+                   {"print-version", 0, "", "", "print the new version instead of OK"},
                    kRequestId,
                    kKeyEncoding}},
       GetCommand(),
@@ -207,17 +242,8 @@ std::vector<CommandSpec> KeyCommands() {
        .run = Del,
        .alias = "rm",
        .usage = "KEY... | --prefix PREFIX",
-       .text = "delete keys",
-       .more = "rc 3 if a key does not exist; the others are deleted. A condition or a request\n"
-               "id goes with one KEY; rc 4 if the condition did not hold.\n"
-               "\n"
-               "--prefix asks first, or needs --yes. It deletes up to 1000 keys in one\n"
-               "transaction. If there are more, or they keep changing, it deletes in batches\n"
-               "until it finds the prefix empty, and warns if keys remain after three passes.\n"
-               "It has no time limit unless --timeout is given: rc 12 if it is over. Run it\n"
-               "again to continue.\n"
-               "With --atomic it deletes in one transaction, or nothing: rc 9. With --no-atomic\n"
-               "it makes one pass, and a key that is written after it was listed stays.",
+       .text = "delete keys, or all keys with a prefix",
+       .more = kDelHelpText,
        .examples = {"kvctl del greeting", "kvctl del a b c --missing-ok",
                     "kvctl del lock --if-version 17", "kvctl del lock --if-value me",
                     "kvctl del --prefix cache/"},
@@ -225,14 +251,14 @@ std::vector<CommandSpec> KeyCommands() {
        .max_arguments = CommandSpec::kAnyNumber,
        .instead_of_arguments = "prefix",
        .choices = "KEY",
-       .options = {{"missing-ok", 0, "", "", "an absent key is no error"},
+       .options = {{"missing-ok", 0, "", "", "succeed even if a key does not exist"},
                    {"if-version", 0, "N", "", "only if the key is at version N"},
                    kIfValue,
                    kIfExists,
                    kKeyPrefix,
                    {"atomic", 0, "", "", "fail rather than delete PREFIX in batches"},
                    {"no-atomic", 0, "", "", "delete PREFIX in one pass of batches"},
-                   {"confirm", 0, "CLUSTER", "", "its name, if PREFIX is empty: all keys go"},
+                   {"confirm", 0, "CLUSTER", "", "the cluster's name, required to delete all keys"},
                    {"dry-run", 0, "", "", "count the keys of PREFIX, and delete none"},
                    {"undo", 0, "", "", "save the keys of PREFIX for kvctl undo"},
                    kUndoDir,
@@ -241,11 +267,13 @@ std::vector<CommandSpec> KeyCommands() {
       {.name = "incr",
        .run = Incr,
        .usage = "KEY [BY]",
-       .text = "add to a number",
-       .more = "Adds 1, or BY, to a value that is a decimal 64-bit integer, and prints the sum.\n"
-               "A key that does not exist counts as 0. rc 2 if the value is no number or the\n"
-               "sum does not fit; nothing is written then. The key keeps its end, unless an\n"
-               "option sets one. rc 4 if a condition did not hold.",
+       .text = "atomically add to the number stored in a key",
+       .more = "Adds BY, or 1 by default, to the value of KEY, and prints the sum. The value\n"
+               "must be a decimal 64-bit integer. A key that does not exist counts as 0. The\n"
+               "key keeps its expiry time, unless an option sets a new one.\n"
+               "\n"
+               "If the value is not a number or the sum would overflow, nothing is written, and\n"
+               "the exit code is 2. The exit code is 4 if an --if condition was not met.",
        .examples = {"kvctl incr visits", "kvctl incr stock:42 -5",
                     "kvctl incr requests:alice --ttl-if-new 60s"},
        .min_arguments = 1,
@@ -259,10 +287,7 @@ std::vector<CommandSpec> KeyCommands() {
        .run = Ttl,
        .usage = "KEY [--set TTL | --expires-at TIME | --clear]",
        .text = "show or change when a key expires",
-       .more = "Prints how long the key has left, or \"none\". -o json has milliseconds. A change\n"
-               "keeps the value and gives the key a new version. --if-end before only prolongs,\n"
-               "--if-end after only shortens. A TTL is 1ms to 100y. A TIME in the past deletes\n"
-               "the key. rc 3 if the key does not exist, 4 if a condition did not hold.",
+       .more = kTtlHelpText,
        .examples = {"kvctl ttl session:7", "kvctl ttl session:7 --set 10m",
                     "kvctl ttl session:7 --clear"},
        .min_arguments = 1,

@@ -151,17 +151,20 @@ CommandSpec DuCommand() {
           .usage = "[PREFIX] [--depth N] [--limit N]",
           .text = "show the largest prefixes and keys",
           .more =
-              "A key's size is that of its name and its value, with all elements of a large\n"
-              "collection. It is for one replica, before compression. There is no time limit\n"
-              "unless --timeout is given: rc 12 if it is over.",
+              "Shows which prefixes and keys take up the most space. The size of a key\n"
+              "includes its name and its value, with all elements of a large Redis collection.\n"
+              "Sizes are for one replica, before compression.\n"
+              "\n"
+              "There is no time limit by default. If you set --timeout and it expires, the\n"
+              "exit code is 12.",
           .examples = {"kvctl du", "kvctl du user: --depth 1 --limit 20"},
           .max_arguments = 1,
           .choices = "KEY",
           .options = {kKeyPrefix,
-                      {"depth", 0, "N", "", "levels of prefixes below PREFIX, default 2"},
-                      {"separators", 0, "TEXT", "", "bytes that end a prefix, default :/"},
-                      {"limit", 0, "N", "", "rows of each table, default 10"},
-                      {"rate", 0, "N", "", "keys per second at most, default 50000"},
+                      {"depth", 0, "N", "", "prefix levels to show below PREFIX (default 2)"},
+                      {"separators", 0, "TEXT", "", "characters that end a prefix (default :/)"},
+                      {"limit", 0, "N", "", "number of rows in each table (default 10)"},
+                      {"rate", 0, "N", "", "maximum keys read per second (default 50000)"},
                       kConsistency,
                       kKeyEncoding}};
 }

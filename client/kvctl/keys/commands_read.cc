@@ -180,23 +180,29 @@ Result<> Exists(Session& session, const CommandLine& line) {
   return ExitWith(result);
 }
 
+constexpr std::string_view kGetHelpText =
+    "Prints exactly the bytes that were stored. On a terminal, kvctl adds a newline,\n"
+    "escapes control characters, and refuses to print binary data. The exit code is\n"
+    "3 if a key does not exist.\n"
+    "\n"
+    "Up to 16,384 keys are read atomically, unless you ask for a stale read. With\n"
+    "several keys, and in kvctl shell, each value ends with a newline, except with\n"
+    "-o raw. A missing key produces no line, so the later values move up. A script\n"
+    "that reads values by position should therefore use --default '', or -o json,\n"
+    "which includes the keys.\n"
+    "\n"
+    "On a terminal, a Redis hash or other collection is shown with one element per\n"
+    "line, and a large collection only as its type and size. A large collection\n"
+    "cannot be written to a pipe or a file, and the exit code is then 1.";
+
 }  // namespace
 
 CommandSpec GetCommand() {
   return {.name = "get",
           .run = Get,
           .usage = "KEY...",
-          .text = "read values",
-          .more =
-              "Writes exactly the bytes that were put, and a newline only on a terminal. What\n"
-              "is not text is not written to a terminal, and control characters are escaped\n"
-              "there. A terminal gets a hash or other collection of the Redis port as a line\n"
-              "for each element, and a large one as its type and size. A pipe or file gets no\n"
-              "large collection: rc 1. rc 3 if a key does not exist.\n"
-              "Up to 16,384 keys are read at one moment, unless the read is stale.\n"
-              "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
-              "A key that does not exist has no line, so later values move up. A script\n"
-              "that reads values by position needs --default '', or -o json, which names keys.",
+          .text = "read the values of one or more keys",
+          .more = kGetHelpText,
           .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get photo:1 --out cat.jpg",
                        "kvctl get greeting --with-meta", "kvctl get colour --default blue",
                        "kvctl get greeting --consistency stale"},
@@ -204,9 +210,9 @@ CommandSpec GetCommand() {
           .max_arguments = CommandSpec::kAnyNumber,
           .prints_bytes = true,
           .choices = "KEY",
-          .options = {{"out", 0, "FILE", "", "write the value to a file; -: to stdout"},
-                      {"with-meta", 0, "", "", "version, expiry, partition and owner as well"},
-                      {"default", 0, "TEXT", "", "the value of a key that does not exist"},
+          .options = {{"out", 0, "FILE", "", "write the value to FILE, or to stdout if -"},
+                      {"with-meta", 0, "", "", "also show version, expiry, partition, owner"},
+                      {"default", 0, "TEXT", "", "print TEXT for a key that does not exist"},
                       kAtomicRead,
                       kNoAtomicRead,
                       kConsistency,
@@ -217,8 +223,10 @@ CommandSpec ExistsCommand() {
   return {.name = "exists",
           .run = Exists,
           .usage = "KEY...",
-          .text = "rc 0 if every key exists, else rc 3",
-          .more = "Prints nothing, unless -o json: then an object per key.",
+          .text = "check whether keys exist",
+          .more =
+              "Exits with code 0 if every key exists, and with code 3 otherwise. It prints\n"
+              "nothing by default. With -o json, it prints one object for each key.",
           .examples = {"kvctl exists greeting && echo yes"},
           .min_arguments = 1,
           .max_arguments = CommandSpec::kAnyNumber,

@@ -23,9 +23,8 @@ namespace {
 
 constexpr OptionSpec kKeyLimit{.name = "limit", .value = "N", .text = "stop after N keys"};
 constexpr OptionSpec kAfterToken{
-    .name = "after", .value = "TOKEN", .text = "continue an earlier run over the same range"};
-constexpr OptionSpec kReverseOrder{.name = "reverse",
-                                   .text = "in descending order, from the end of the range"};
+    .name = "after", .value = "TOKEN", .text = "continue an earlier listing of the same range"};
+constexpr OptionSpec kReverseOrder{.name = "reverse", .text = "list the keys in descending order"};
 
 struct ScanStyle {
   Format format = Format::kText;
@@ -160,6 +159,21 @@ Result<> CountKeys(Session& session, const CommandLine& line) {
                                       : fmt::format("{}\n", count));
 }
 
+constexpr std::string_view kScanHelpText =
+    "Prints one line for each key that begins with PREFIX, with a tab between the\n"
+    "key and the value. Control characters and binary data are escaped. To get the\n"
+    "exact bytes, use -o json, hex, base64 or raw.\n"
+    "\n"
+    "For pagination, use --limit. When the limit or an error stops the scan, kvctl\n"
+    "prints a token on standard error, except with --atomic. Pass that token to\n"
+    "--after to continue. There is no time limit by default. If you set --timeout\n"
+    "and it expires, the exit code is 12.\n"
+    "\n"
+    "One run shows all keys as they were at a single moment. A long scan keeps a\n"
+    "snapshot for this purpose, and exits with code 3 if the snapshot is lost, for\n"
+    "example after a minute on a full disk. With --no-atomic, the scan needs no\n"
+    "snapshot, and a key that exists during the whole scan is listed exactly once.";
+
 }  // namespace
 
 std::vector<CommandSpec> ScanCommands() {
@@ -168,8 +182,9 @@ std::vector<CommandSpec> ScanCommands() {
        .run = Scan,
        .alias = "ls",
        .usage = "[PREFIX] [--from KEY] [--to KEY] [--limit N]",
-       .text = "list keys, in order",
-       .more = "The same as scan --keys-only. PREFIX is plain bytes, not a pattern.",
+       .text = "list keys in sorted order",
+       .more = "Lists the keys that begin with PREFIX, without their values. It is the same as\n"
+               "kvctl scan --keys-only. PREFIX is matched literally, and is not a pattern.",
        .examples = {"kvctl keys user:", "kvctl keys --limit 20",
                     "kvctl keys user: -0 | xargs -0 kvctl get --"},
        .max_arguments = 1,
@@ -181,7 +196,7 @@ std::vector<CommandSpec> ScanCommands() {
                    kKeyLimit,
                    kAfterToken,
                    kReverseOrder,
-                   {"null", '0', "", "", "exact bytes, each ending in NUL: for xargs -0"},
+                   {"null", '0', "", "", "print raw keys ending in NUL, for xargs -0"},
                    kAtomicRead,
                    kNoAtomicRead,
                    kConsistency,
@@ -189,16 +204,8 @@ std::vector<CommandSpec> ScanCommands() {
       {.name = "scan",
        .run = Scan,
        .usage = "[PREFIX] [--from KEY] [--to KEY] [--limit N] [--keys-only]",
-       .text = "list keys with their values, in order",
-       .more = "Prints a line per key: the key, a tab, the value. Control characters and bytes\n"
-               "that are not text are escaped; -o json, hex, base64 and raw are exact. If\n"
-               "--limit or an error ends the scan, standard error has the token for --after,\n"
-               "except with --atomic. There is no time limit unless --timeout is given: rc 12\n"
-               "if it is over.\n"
-               "\n"
-               "The keys of one run are of one moment. A long scan keeps a snapshot for that:\n"
-               "rc 3 if it is lost, as after a minute on a full disk. With --no-atomic the scan\n"
-               "needs no snapshot, and a key that exists throughout comes exactly once.",
+       .text = "list keys and their values in sorted order",
+       .more = kScanHelpText,
        .examples = {"kvctl scan user:", "kvctl scan --from log:2030-01 --to log:2030-02 -o json",
                     "kvctl scan log: --reverse --limit 10"},
        .max_arguments = 1,
@@ -210,7 +217,7 @@ std::vector<CommandSpec> ScanCommands() {
                    kKeyLimit,
                    kAfterToken,
                    kReverseOrder,
-                   {"keys-only", 0, "", "", "without the values"},
+                   {"keys-only", 0, "", "", "print only the keys"},
                    kAtomicRead,
                    kNoAtomicRead,
                    kConsistency,
@@ -218,9 +225,9 @@ std::vector<CommandSpec> ScanCommands() {
       {.name = "count",
        .run = CountKeys,
        .usage = "[PREFIX] [--from KEY] [--to KEY]",
-       .text = "count keys",
-       .more = "Counts the keys of one moment. There is no time limit unless --timeout is\n"
-               "given: rc 12 if it is over.",
+       .text = "count the keys in a prefix or range",
+       .more = "Prints the number of keys, as it was at a single moment. There is no time limit\n"
+               "by default. If you set --timeout and it expires, the exit code is 12.",
        .examples = {"kvctl count user:"},
        .max_arguments = 1,
        .choices = "KEY",

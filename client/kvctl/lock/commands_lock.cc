@@ -206,6 +206,27 @@ Result<> RunLocked(Session& session, const CommandLine& line) {
   return AcquireAndRun(session, line, request);
 }
 
+constexpr std::string_view kLockHelpText =
+    "Acquires a lock, which is stored in the key NAME, and runs COMMAND. While\n"
+    "COMMAND runs, kvctl renews the lock and forwards signals to COMMAND. Afterwards\n"
+    "it releases the lock by deleting the key.\n"
+    "\n"
+    "COMMAND gets a fencing token in KVCTL_LOCK_TOKEN. This number is higher for\n"
+    "every later holder of the lock. Within COMMAND, add --if-lock-held to\n"
+    "kvctl put, batch or txn, so that they write only while the lock is still held,\n"
+    "and otherwise exit with code 12. They identify the lock by KVCTL_LOCK_GUARD.\n"
+    "\n"
+    "If the lock is lost, --timeout expires, or kvctl is killed, COMMAND and its\n"
+    "children get SIGTERM, followed by SIGKILL after a twentieth of the TTL. There\n"
+    "is no time limit by default, and KVCTL_TIMEOUT limits neither the wait nor\n"
+    "COMMAND. After Ctrl-C, kvctl releases the lock and then terminates by SIGINT,\n"
+    "so that a calling script stops too.\n"
+    "\n"
+    "kvctl exits with the exit code of COMMAND, or with one of these:\n"
+    "  4          another process holds the lock\n"
+    "  12         the lock was lost, or the time ran out\n"
+    "  126, 127   COMMAND could not be started";
+
 }  // namespace
 
 CommandSpec LockCommand() {
@@ -213,19 +234,7 @@ CommandSpec LockCommand() {
           .run = RunLocked,
           .usage = "NAME [--wait] [--ttl TTL] -- COMMAND [ARGUMENT...]",
           .text = "run a command while holding a lock",
-          .more =
-              "The lock is the key NAME. kvctl renews it while COMMAND runs, forwards signals,\n"
-              "and deletes the key afterwards. KVCTL_LOCK_TOKEN gives COMMAND the fencing\n"
-              "token, a number that is higher for every later holder. In COMMAND, kvctl put,\n"
-              "batch and txn with --if-lock-held write only while the lock is held, and else\n"
-              "end with rc 12. They know the lock from KVCTL_LOCK_GUARD.\n"
-              "\n"
-              "If the lock is lost, --timeout is over, or kvctl is killed, COMMAND and its\n"
-              "children get SIGTERM, and SIGKILL a twentieth of the TTL later. There is no time\n"
-              "limit unless --timeout is given. rc is that of COMMAND; 4 if somebody else holds\n"
-              "the lock, 12 if it was lost or time ran out, 126 or 127 if COMMAND cannot run.\n"
-              "KVCTL_TIMEOUT limits neither the wait nor COMMAND. After Ctrl-C, kvctl releases\n"
-              "the lock and dies of that signal, so that a script around it stops.",
+          .more = kLockHelpText,
           .examples = {"kvctl lock locks/report -- ./report.sh",
                        "kvctl lock locks/deploy --wait --ttl 1m -- make deploy",
                        "kvctl lock locks/report --wait-timeout 10s -E 0 -- ./report.sh"},
@@ -234,11 +243,11 @@ CommandSpec LockCommand() {
           .runs_command = true,
           .choices = "KEY FILE",
           .options = {
-              {"wait", 0, "", "", "wait for the lock, and through outages"},
-              {"wait-timeout", 0, "DUR", "", "as --wait, for so long; COMMAND has no limit"},
-              {"conflict-exit-code", 'E', "N", "", "rc if the lock is held; default 4"},
-              {"wait-for-children", 0, "", "", "hold it until all that COMMAND began has ended"},
-              {"ttl", 0, "TTL", "", "how long it outlives a dead kvctl; default 10s"},
+              {"wait", 0, "", "", "wait for the lock, even during an outage"},
+              {"wait-timeout", 0, "DUR", "", "like --wait, but give up after DUR"},
+              {"conflict-exit-code", 'E', "N", "", "exit code if the lock is taken (default 4)"},
+              {"wait-for-children", 0, "", "", "hold the lock until all children exit too"},
+              {"ttl", 0, "TTL", "", "lock's lifetime if kvctl dies (default 10s)"},
               kKeyEncoding}};
 }
 

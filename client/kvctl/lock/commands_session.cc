@@ -179,18 +179,22 @@ CommandSpec SessionCommand() {
           .usage = "KEY=VALUE... [--ttl TTL] [-- COMMAND [ARGUMENT...]]",
           .text = "keep keys alive while a command runs",
           .more =
-              "Writes the keys, renews them while COMMAND runs, and deletes them afterwards.\n"
-              "After an outage they come back by themselves. A key that somebody else writes\n"
-              "or deletes is given up, with a warning. KEY ends at the first =.\n"
+              "Writes the keys, renews their TTL while COMMAND runs, and deletes them\n"
+              "afterwards. Use it, for example, to register a service for as long as it runs.\n"
+              "In each argument, the first = separates the key from the value.\n"
               "\n"
-              "Signals reach COMMAND as in kvctl lock. rc is that of COMMAND, or 12 if\n"
-              "--timeout ends it. Without COMMAND, the keys stay until a signal or --timeout;\n"
-              "rc 12 if all are given up. KVCTL_TIMEOUT does not end a session.",
+              "Keys that expire during an outage are written again automatically. If another\n"
+              "client writes or deletes one of the keys, kvctl warns and stops renewing it.\n"
+              "\n"
+              "Signals are forwarded to COMMAND as in kvctl lock. kvctl exits with the exit\n"
+              "code of COMMAND, or with code 12 if --timeout stops COMMAND. Without COMMAND,\n"
+              "kvctl keeps the keys until it gets a signal or --timeout expires, and exits\n"
+              "with code 12 if it has lost all of them. KVCTL_TIMEOUT does not end a session.",
           .examples = {"kvctl session workers/w1=10.0.0.5:80 --ttl 30s -- ./report.sh"},
           .min_arguments = 1,
           .max_arguments = CommandSpec::kAnyNumber,
           .choices = "VALUE",
-          .options = {{"ttl", 0, "TTL", "", "how long they outlive a dead kvctl; default 10s"},
+          .options = {{"ttl", 0, "TTL", "", "keys' lifetime if kvctl dies (default 10s)"},
                       kKeyEncoding}};
 }
 

@@ -49,31 +49,37 @@ Result<> CompareKeys(Session& session, const CommandLine& line) {
   return ExitWith(found.exit_code());
 }
 
+constexpr std::string_view kCompareHelpText =
+    "Compares the values and expiry times of the keys that begin with PREFIX in two\n"
+    "clusters, and lists the first 20 keys that differ. An empty PREFIX compares all\n"
+    "keys. The global options select the source cluster, and only the --to options\n"
+    "select the target.\n"
+    "\n"
+    "The command writes nothing. It reads a key that differs again after --lag, so\n"
+    "kvctl replicate and other writers can keep running.\n"
+    "\n"
+    "The exit code gives the result. Any other code means that there is no result.\n"
+    "  0    The keys are equal.\n"
+    "  13   Some keys differ.\n"
+    "  14   No key is known to differ, but some are still changing. Stop the\n"
+    "       writers, or increase --lag.";
+
 }  // namespace
 
 CommandSpec CompareCommand() {
-  return {.name = "compare",
-          .run = CompareKeys,
-          .usage = "--to HOST:PORT[,..] PREFIX [--lag DURATION]",
-          .text = "say whether another cluster has the same keys",
-          .more =
-              "Compares the keys of PREFIX by value and expiry time, names the first 20 that\n"
-              "differ, and writes nothing. An empty PREFIX compares all keys. A key that is\n"
-              "unequal is read again after --lag, so replicate and other writers may run.\n"
-              "\n"
-              "rc 0: equal. rc 13: different. rc 14: no key is known to differ, but some are\n"
-              "still changing; stop the writers, or raise --lag. Any other rc: no result.\n"
-              "\n"
-              "The options of all commands name the source, and only the --to options name the\n"
-              "target.",
-          .examples = {"kvctl compare --to 10.1.0.1:7400 config/",
-                       "kvctl compare --to-context standby user: --lag 10s -o json"},
-          .min_arguments = 1,
-          .max_arguments = 1,
-          .choices = "KEY",
-          .options = WithTargetOptions(
-              {{"lag", 0, "DURATION", "", "how far the target may be behind; default 3s"},
-               kKeyEncoding})};
+  return {
+      .name = "compare",
+      .run = CompareKeys,
+      .usage = "--to HOST:PORT[,..] PREFIX [--lag DURATION]",
+      .text = "check whether another cluster has the same keys",
+      .more = kCompareHelpText,
+      .examples = {"kvctl compare --to 10.1.0.1:7400 config/",
+                   "kvctl compare --to-context standby user: --lag 10s -o json"},
+      .min_arguments = 1,
+      .max_arguments = 1,
+      .choices = "KEY",
+      .options = WithTargetOptions(
+          {{"lag", 0, "DURATION", "", "how far the target may lag (default 3s)"}, kKeyEncoding})};
 }
 
 }  // namespace kvd::kvctl

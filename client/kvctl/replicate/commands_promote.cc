@@ -268,6 +268,21 @@ Result<> Promote(Session& session, const CommandLine& line) {
   return PrintPromotion(session, standby, lag);
 }
 
+constexpr std::string_view kPromoteHelpText =
+    "Makes a standby writable, and permanently ends the copy that kvctl replicate\n"
+    "was making to it. Run this command against the standby cluster. It works even\n"
+    "if the source cluster and the copy are down. You can omit PREFIX if the cluster\n"
+    "has only one standby prefix. The command reports how far behind the copy was,\n"
+    "and is safe to repeat.\n"
+    "\n"
+    "kvctl first lets a running copy finish its current update, so that the standby\n"
+    "has only whole transactions. It waits for up to a minute, or for half of\n"
+    "--timeout.\n"
+    "\n"
+    "The exit code is 0 once all nodes have confirmed the promotion, and 12 if some\n"
+    "have not. It is 3 if there is no such standby, and 10 if the copy is\n"
+    "incomplete, even with --yes.";
+
 }  // namespace
 
 CommandSpec PromoteCommand() {
@@ -275,17 +290,7 @@ CommandSpec PromoteCommand() {
           .run = Promote,
           .usage = "[PREFIX]",
           .text = "fail over to a standby",
-          .more =
-              "Lets clients write a prefix that replicate has made read-only, and ends that\n"
-              "copy for good. Run it against the target; it needs neither the source nor the\n"
-              "copy. PREFIX may be left out if there is only one. It says how far behind the\n"
-              "copy was, and is safe to repeat.\n"
-              "\n"
-              "It lets the copy finish the update that it is writing, so that the standby has\n"
-              "only whole transactions. It waits for up to a minute, or half of --timeout.\n"
-              "\n"
-              "rc 0 when all nodes have confirmed, else 12. rc 3 if there is no such standby,\n"
-              "and 10 if the copy is not complete, also with --yes.",
+          .more = kPromoteHelpText,
           .examples = {"kvctl promote config/ -e 10.1.0.1:7400"},
           .min_arguments = 0,
           .max_arguments = 1,

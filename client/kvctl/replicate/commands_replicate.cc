@@ -276,49 +276,60 @@ Result<> Replicate(Session& session, const CommandLine& line) {
   return (line.Has("dry-run") ? ShowTakeover : CopyPrefix)(session, *target, line, prefix);
 }
 
+constexpr std::string_view kReplicateHelpText =
+    "Copies the keys that begin with PREFIX to a target cluster, with their expiry\n"
+    "times, and then keeps copying their changes. The global options select the\n"
+    "source cluster, and only the --to options select the target. kvctl shows the\n"
+    "replication lag, and continues through outages. It records its progress in a\n"
+    "state file, from which it resumes even after kill -9.\n"
+    "\n"
+    "Keys under PREFIX that exist only in the target are deleted. kvctl asks for\n"
+    "confirmation only on the first start, when there is no state file yet. It then\n"
+    "also saves the target's keys; see kvctl help undo.\n"
+    "\n"
+    "By default, the target becomes a standby, which refuses writes to PREFIX from\n"
+    "other clients, even after this command exits. kvctl promote makes the standby\n"
+    "writable, and the copy then exits with code 10. --once and --writable do not\n"
+    "create a standby, and overwrite what other clients write to the target. To\n"
+    "resume such a copy without either option, you must add --standby, or kvctl\n"
+    "exits with code 10.\n"
+    "\n"
+    "--failback works like --standby without asking for confirmation. It exits with\n"
+    "code 10 unless the source is a promoted standby of the target.\n"
+    "\n"
+    "kvctl also exits with code 10 in the following cases, even with --yes. The\n"
+    "error says how to continue.\n"
+    "  - On the first start, the source is empty or far smaller than the target.\n"
+    "  - On the first start, the target was promoted or is another cluster's standby.\n"
+    "  - The source or the target is a different cluster than on the first start.\n"
+    "  - The source has lost changes that were already copied.\n"
+    "  - Another copy is running in the opposite direction.\n"
+    "\n"
+    "When --timeout expires, kvctl exits with code 0 if the copy is complete, and\n"
+    "with code 12 otherwise. KVCTL_TIMEOUT does not end a copy.";
+
 }  // namespace
 
 CommandSpec ReplicateCommand() {
   return {.name = "replicate",
           .run = Replicate,
           .usage = "--to HOST:PORT[,..] PREFIX [--once]",
-          .text = "keep a copy of a prefix in another cluster; --standby by default",
-          .more =
-              "Copies the keys of PREFIX with their expiry times, and then their changes. Keys\n"
-              "of PREFIX that only the target has are deleted; it asks before that only if it\n"
-              "has no state file. It shows the lag, goes on through outages, and resumes from\n"
-              "that file, also after kill -9.\n"
-              "\n"
-              "The target becomes a standby: it refuses other writers of PREFIX, also after\n"
-              "this command has ended, until kvctl promote. That ends the copy with rc 10.\n"
-              "--once and --writable make no standby, and overwrite what others write there.\n"
-              "To resume such a copy without one of them, add --standby; otherwise rc 10.\n"
-              "\n"
-              "A first start saves the keys of the target; see kvctl help undo. Even with\n"
-              "--yes, it changes nothing and ends with rc 10 if the source is empty or far\n"
-              "smaller, or if the target was promoted or is another cluster's standby.\n"
-              "--failback is --standby without a question, but rc 10 unless the source was\n"
-              "promoted from the target.\n"
-              "\n"
-              "The options of all commands name the source, and only the --to options name the\n"
-              "target. rc 10 if either is another cluster than at the first start, if the\n"
-              "source has lost changes that were copied, or if another copy runs the other way;\n"
-              "the message says how to go on. --timeout ends it: rc 0 if the copy is complete,\n"
-              "else 12. KVCTL_TIMEOUT does not.",
+          .text = "copy a prefix to another cluster continuously; --standby by default",
+          .more = kReplicateHelpText,
           .examples = {"kvctl replicate --to 10.1.0.1:7400 config/",
                        "kvctl replicate --to-context standby user: --state user.json --once"},
           .min_arguments = 1,
           .max_arguments = 1,
           .choices = "KEY",
           .options = WithTargetOptions(
-              {{"state", 0, "FILE", "", "default: a file in ~/.local/state/kvctl"},
-               {"metrics-file", 0, "FILE", "", "the lag for Prometheus, every second"},
-               {"standby", 0, "", "", "refuse other writers; default without --once"},
-               {"writable", 0, "", "", "make no standby; may erase others' writes"},
-               {"once", 0, "", "", "copy, compare and mend all keys, and end"},
-               {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
+              {{"state", 0, "FILE", "", "state file (default in ~/.local/state/kvctl)"},
+               {"metrics-file", 0, "FILE", "", "write the lag for Prometheus every second"},
+               {"standby", 0, "", "", "block other writers (default without --once)"},
+               {"writable", 0, "", "", "allow other writers; may erase their writes"},
+               {"once", 0, "", "", "copy, compare and repair all keys, then exit"},
+               {"confirm", 0, "CLUSTER", "", "the target's name, needed if PREFIX is empty"},
                {"failback", 0, "", "", "copy back to the cluster that has failed"},
-               {"dry-run", 0, "", "", "show the effect of a first start"},
+               {"dry-run", 0, "", "", "only show what a first start would do"},
                kDeleteTargetKeys,
                kEraseTargetWrites,
                kNoUndo,

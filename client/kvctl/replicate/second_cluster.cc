@@ -8,13 +8,13 @@ namespace kvd::kvctl {
 
 std::vector<OptionSpec> WithTargetOptions(std::initializer_list<OptionSpec> own) {
   std::vector<OptionSpec> options = {
-      {"to", 0, "HOST:PORT[,..]", "", "nodes of the target", true},
-      {"to-context", 0, "NAME", "", "or a saved context", false, "CONTEXT"},
-      {"to-cluster-file", 0, "FILE", "", "or the cluster file of the target"},
-      {"to-cacert", 0, "FILE", "", "use TLS to the target, trust this CA"},
+      {"to", 0, "HOST:PORT[,..]", "", "addresses of nodes of the target cluster", true},
+      {"to-context", 0, "NAME", "", "use this saved context as the target", false, "CONTEXT"},
+      {"to-cluster-file", 0, "FILE", "", "read the target from this cluster file"},
+      {"to-cacert", 0, "FILE", "", "use TLS to the target, and trust this CA"},
       {"to-cert", 0, "FILE", "", "client certificate for the target"},
-      {"to-key", 0, "FILE", "", "its private key"},
-      {"to-insecure", 0, "", "", "plaintext to a target on other machines"}};
+      {"to-key", 0, "FILE", "", "private key of that client certificate"},
+      {"to-insecure", 0, "", "", "allow plaintext to a remote target"}};
   options.insert(options.end(), own);
   return options;
 }

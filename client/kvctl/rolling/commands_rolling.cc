@@ -78,31 +78,41 @@ Result<> RunRolling(Session& session, const CommandLine& line) {
   EndBySignal(signal);
 }
 
+constexpr std::string_view kRollingHelpText =
+    "Runs COMMAND once for each NODE, or for every member if you name none. kvctl\n"
+    "first waits until the node can be stopped safely. After COMMAND, it waits until\n"
+    "the node has restarted and caught up. The node is in maintenance during this\n"
+    "time, so it is not removed automatically.\n"
+    "\n"
+    "In the arguments, {node} and {host} are replaced with the node's name and host.\n"
+    "COMMAND also gets the variables KVCTL_ROLLING_NODE, KVCTL_ROLLING_HOST and\n"
+    "KVCTL_ROLLING_ADDRESS. It gets no standard input.\n"
+    "\n"
+    "The run stops at the first failure, and lists the remaining nodes. To continue,\n"
+    "repeat the same command line within a day, on this or another machine.\n"
+    "\n"
+    "If COMMAND fails, kvctl exits with the same code. Its own exit codes include:\n"
+    "  3    a node is unknown\n"
+    "  4    another run is in progress\n"
+    "  10   the cluster can never stay available without one of its nodes\n"
+    "  12   a wait timed out";
+
 }  // namespace
 
 CommandSpec RollingCommand() {
-  return {.name = "rolling",
-          .run = RunRolling,
-          .usage = "[NODE...] -- COMMAND [ARGUMENT...]",
-          .text = "restart or upgrade the nodes, one after another",
-          .more =
-              "Runs COMMAND for each NODE, or for every member. Before each, it waits until the\n"
-              "node may stop. Afterwards it waits until the node has restarted and caught up.\n"
-              "The node is in maintenance meanwhile. In the arguments, {node} and {host} stand\n"
-              "for its name and its host. COMMAND also gets KVCTL_ROLLING_NODE,\n"
-              "KVCTL_ROLLING_HOST and KVCTL_ROLLING_ADDRESS, but no standard input.\n"
-              "\n"
-              "The run stops at the first failure, and says which nodes are left. Within a day,\n"
-              "the same command line continues it, also from another machine. rc is that of a\n"
-              "COMMAND that failed; 3 for an unknown node, 4 if another run is under way, 10 if\n"
-              "the cluster can never spare a node, and 12 if a wait did not end in time.",
-          .examples = {"kvctl rolling -- ssh root@{host} systemctl restart kvd@{node}",
-                       "kvctl rolling n2 --node-timeout 1h -- ssh root@{host} shutdown -r +1"},
-          .max_arguments = CommandSpec::kAnyNumber,
-          .choices = "NODE",
-          .options = {{"node-timeout", 0, "DUR", "", "limits COMMAND and each wait; default 15m"},
-                      {"start-over", 0, "", "", "do not continue an unfinished run"},
-                      {"no-lock", 0, "", "", "write no lock or progress, as in a standby"}}};
+  return {
+      .name = "rolling",
+      .run = RunRolling,
+      .usage = "[NODE...] -- COMMAND [ARGUMENT...]",
+      .text = "restart or upgrade the nodes one at a time",
+      .more = kRollingHelpText,
+      .examples = {"kvctl rolling -- ssh root@{host} systemctl restart kvd@{node}",
+                   "kvctl rolling n2 --node-timeout 1h -- ssh root@{host} shutdown -r +1"},
+      .max_arguments = CommandSpec::kAnyNumber,
+      .choices = "NODE",
+      .options = {{"node-timeout", 0, "DUR", "", "limit for COMMAND and each wait (default 15m)"},
+                  {"start-over", 0, "", "", "start again instead of continuing a run"},
+                  {"no-lock", 0, "", "", "store no lock or progress, as for a standby"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -126,12 +126,19 @@ std::vector<CommandSpec> InfoCommands() {
       {.name = "completion",
        .run = PrintCompletionScript,
        .usage = "bash|zsh|fish",
-       .text = "a script with which the shell completes commands",
-       .more = "It completes commands, options, what options can be, and the keys, nodes and\n"
-               "jobs of the cluster. To have it in every new shell, for bash a line in\n"
-               "~/.bashrc: source <(kvctl completion bash). For zsh the same in ~/.zshrc,\n"
-               "after compinit. For fish: kvctl completion fish\n"
-               "> ~/.config/fish/completions/kvctl.fish. Packages have installed it already.",
+       .text = "print a tab completion script for bash, zsh or fish",
+       .more = "The script completes commands, options and their values, as well as the keys,\n"
+               "nodes and jobs of the cluster. If you installed kvctl from a package,\n"
+               "completion is already set up.\n"
+               "\n"
+               "For bash, add this line to ~/.bashrc:\n"
+               "  source <(kvctl completion bash)\n"
+               "\n"
+               "For zsh, add this line to ~/.zshrc, after compinit:\n"
+               "  source <(kvctl completion zsh)\n"
+               "\n"
+               "For fish, run this command once:\n"
+               "  kvctl completion fish > ~/.config/fish/completions/kvctl.fish",
        .examples = {"source <(kvctl completion bash)"},
        .min_arguments = 1,
        .max_arguments = 1,
@@ -139,17 +146,17 @@ std::vector<CommandSpec> InfoCommands() {
       {.name = "version",
        .run = ShowVersion,
        .usage = "[--server]",
-       .text = "kvctl's version",
+       .text = "print the version of kvctl",
        .examples = {"kvctl version --server"},
-       .options = {{"server", 0, "", "", "and that of the node that answers"}}},
+       .options = {{"server", 0, "", "", "also print the version of the node that answers"}}},
       {.name = "help",
        .run = Help,
        .usage = "[COMMAND | --all]",
-       .text = "this page, or a command's",
+       .text = "show the general help, or the help of a command",
        .examples = {"kvctl help put"},
        .max_arguments = 1,
        .choices = "COMMAND",
-       .options = {{"all", 0, "", "", "the long page, also on a terminal"}}},
+       .options = {{"all", 0, "", "", "show the full help, even on a terminal"}}},
   };
 }
 

@@ -172,23 +172,32 @@ Result<> Context(Session& session, const CommandLine& line) {
   return Editor(session, line, *std::move(contexts)).Run();
 }
 
+constexpr std::string_view kContextHelpText =
+    "A context is a named set of connection options. \"add\" saves the options\n"
+    "--endpoints, --cluster-file, --cacert, --cert, --key and --insecure from its\n"
+    "command line. Contexts are stored in $XDG_CONFIG_HOME/kvctl/contexts.json.\n"
+    "\n"
+    "\"use\" selects the default context. It applies whenever no option or environment\n"
+    "variable names endpoints or a cluster file. The four TLS options override only\n"
+    "their own setting in the context. To use another context for a single command,\n"
+    "give --context NAME.\n"
+    "\n"
+    "If you add a name that already exists, the context keeps the TLS files that you\n"
+    "do not replace, unless you give --insecure. To drop those files, run \"rm\"\n"
+    "before \"add\".\n"
+    "\n"
+    "A context learns the members of its cluster as you use it, so it keeps working\n"
+    "after its original nodes have been replaced. Set KVCTL_MEMBERS_FILE=FILE to get\n"
+    "the same behaviour with KVCTL_ENDPOINTS or KVCTL_CLUSTER_FILE.";
+
 }  // namespace
 
 CommandSpec ContextCommand() {
   return {.name = "context",
           .run = Context,
           .usage = "add NAME -e HOST:PORT[,..] ... | use NAME | list | rm NAME",
-          .text = "save where clusters are, under names",
-          .more =
-              "add saves what the same line says of --endpoints, --cluster-file, --cacert,\n"
-              "--cert, --key and --insecure; use makes it the one that is asked when neither\n"
-              "options nor variables name endpoints or a cluster file. The other four override\n"
-              "only their part of it. --context NAME is for one command. Contexts are in\n"
-              "$XDG_CONFIG_HOME/kvctl/contexts.json. add with a saved name keeps the TLS files\n"
-              "that the line does not replace, unless it has --insecure. To drop them, run rm\n"
-              "before add. A context learns the members of its cluster as you use it, so it\n"
-              "outlives the nodes that it names. KVCTL_MEMBERS_FILE=FILE does the same for\n"
-              "KVCTL_ENDPOINTS and KVCTL_CLUSTER_FILE.",
+          .text = "save the connection settings of clusters under names",
+          .more = kContextHelpText,
           .examples = {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem",
                        "kvctl context use prod", "kvctl --context prod status"},
           .min_arguments = 1,

@@ -246,35 +246,39 @@ Result<> Shell(Session& outer, const CommandLine& line) {
                       : ScriptRunner(session, interpreter, state, line).Run());
 }
 
+constexpr std::string_view kShellHelpText =
+    "Reads commands line by line, with tab completion on a terminal. Type them\n"
+    "without the leading \"kvctl\". The connection options that you give to the shell\n"
+    "apply to all its commands. Quotes, backslashes, comments and a leading tilde\n"
+    "work as in sh. Operators such as ; and |, and variables such as $NAME, are\n"
+    "refused and end a script.\n"
+    "\n"
+    "A script stops at the first command that fails, and exits with that command's\n"
+    "code. With --keep-going, it runs the remaining lines, but still exits with that\n"
+    "code. An interactive shell exits with the code of its last command.\n"
+    "\n"
+    "Each line of a script normally waits for the previous one. With --unordered,\n"
+    "consecutive puts without options are sent in groups of up to 1000 and applied\n"
+    "in any order, which is much faster. After an error, the script stops at the end\n"
+    "of that group. The last put of a group, a second put of the same key, and all\n"
+    "other commands still wait for the earlier puts. --keep-going also groups puts,\n"
+    "after the first 100 in a row.\n"
+    "\n"
+    "The lines that you type, including values, are saved in\n"
+    "$XDG_STATE_HOME/kvctl/history. Only you can read that file.";
+
 }  // namespace
 
 CommandSpec ShellCommand() {
   return {.name = "shell",
           .run = Shell,
-          .text = "one command after the other, with completion",
-          .more =
-              "Commands as usual, without kvctl before them; what was said to the shell of\n"
-              "where the cluster is goes for all of them. Quotes, backslashes, comments and ~\n"
-              "are those of sh. Its operators, such as ; and |, and $NAME are refused, and end\n"
-              "a script.\n"
-              "\n"
-              "A script stops at the first command whose rc is not 0, and ends with that rc.\n"
-              "--keep-going runs the other lines, and still ends with it. On a terminal, rc is\n"
-              "that of the last command.\n"
-              "\n"
-              "Each line of a script waits for the one before. With --unordered, consecutive\n"
-              "puts without options are sent in groups of up to 1000 and applied in any order,\n"
-              "which takes a fraction of the time. An error then stops the script after its\n"
-              "group. The last put of a group, a second put of the same key, and other commands\n"
-              "wait for the others. --keep-going groups the puts after the first 100 in a row.\n"
-              "\n"
-              "Typed lines are remembered, values too: in $XDG_STATE_HOME/kvctl/history, which\n"
-              "only you may read.",
+          .text = "run commands interactively or from a script",
+          .more = kShellHelpText,
           .examples = {"kvctl shell -e 10.0.0.1:7400", "echo status | kvctl shell",
                        "cat puts.txt | kvctl shell -q", "kvctl shell --keep-going < puts.txt"},
-          .options = {{"keep-going", 0, "", "", "go on with a script after a command has failed"},
-                      {"stop-on-error", 0, "", "", "end a script at its first error; the default"},
-                      {"unordered", 0, "", "", "send puts of a script together, in any order"}}};
+          .options = {{"keep-going", 0, "", "", "continue a script after a command fails"},
+                      {"stop-on-error", 0, "", "", "stop a script at its first error (default)"},
+                      {"unordered", 0, "", "", "send a script's puts in groups, in any order"}}};
 }
 
 }  // namespace kvd::kvctl

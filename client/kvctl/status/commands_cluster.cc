@@ -209,38 +209,49 @@ std::vector<CommandSpec> StatusCommands() {
       {.name = "status",
        .run = ShowStatus,
        .usage = "[--watch]",
-       .text = "the cluster on one screen",
-       .more = "Says what is wrong, what that means for keys, and what to do next. A terminal\n"
-               "gets as much of the nodes as fits into a line, -o json everything. rc 0 if it is\n"
-               "healthy, or unstable but whole now; 12 if it is degraded, 5 if nobody answers.",
+       .text = "show the health of the cluster on one screen",
+       .more = "Shows what is wrong with the cluster, how that affects your keys, and what to\n"
+               "do next. On a terminal, each node gets as many columns as fit on one line. Use\n"
+               "-o json to get all fields.\n"
+               "\n"
+               "The exit code is 0 if the cluster is healthy, 12 if it is degraded, and 5 if no\n"
+               "node answers. It is also 0 if the cluster works now but is unstable, for\n"
+               "example because a node keeps crashing.",
        .examples = {"kvctl status", "kvctl status --watch"},
-       .options = {{"watch", 0, "", "", "again every second, until --timeout, q or Ctrl-C"}}},
+       .options = {{"watch", 0, "", "", "refresh every second until --timeout, q or Ctrl-C"}}},
       TopCommand(),
       {.name = "doctor",
        .run = Doctor,
-       .text = "examine the cluster, and say what to do",
-       .more = "Asks every endpoint and every node, and checks versions, majorities, replicas,\n"
+       .text = "diagnose problems of the cluster, and suggest fixes",
+       .more = "Contacts every endpoint and every node, and checks versions, quorums, replicas,\n"
                "zones, balance, memory, caches, jobs, certificates and access rules. For each\n"
-               "finding it says what it means and what to do next. rc 0, or 12 if something is\n"
-               "wrong that needs doing; advice alone is 0.",
+               "finding, it explains what it means and what to do next.\n"
+               "\n"
+               "The exit code is 12 if a problem needs action. It is 0 if there is no problem,\n"
+               "or only advice.",
        .examples = {"kvctl doctor"}},
       VerifyCommand(),
       {.name = "ring",
        .run = ShowRing,
        .alias = "locate",
        .usage = "[KEY]",
-       .text = "the members and what they own, or where a key lives",
-       .more = "The members, then a map with one letter per partition: letter and colour are\n"
-               "the owner's, and a red - has none. -o table prints one line per partition,\n"
-               "-o json one object.",
+       .text = "show which nodes own the partitions, or where a key is stored",
+       .more = "Lists the members of the cluster, followed by a map with one letter for each\n"
+               "partition. The letter and its colour identify the owner, which is the node that\n"
+               "serves the partition. A red - marks a partition without an owner. With KEY, the\n"
+               "command shows the partition, owner and replicas of that key.\n"
+               "\n"
+               "-o table prints one line for each partition, and -o json prints one object for\n"
+               "each partition.",
        .examples = {"kvctl ring", "kvctl ring greeting", "kvctl ring -o json"},
        .max_arguments = 1,
        .choices = "KEY",
        .options = {kKeyEncoding}},
       {.name = "nodes",
        .run = ShowNodes,
-       .text = "the nodes: state, zone, load, version",
-       .more = "A terminal gets as much as fits into a line, -o json everything.",
+       .text = "list the nodes with their state, zone, load and version",
+       .more = "On a terminal, each node gets as many columns as fit on one line. Use -o json\n"
+               "to get all fields.",
        .examples = {"kvctl nodes", "kvctl nodes -o json"}},
       PingCommand(),
       LogLevelCommand(),

@@ -135,10 +135,10 @@ CommandSpec PingCommand() {
   return {.name = "ping",
           .run = Ping,
           .usage = "[NODE]",
-          .text = "who answers, and how fast",
+          .text = "check that a node answers, and measure the round-trip time",
           .more =
-              "Without NODE the first endpoint that answers; with NODE that node, at the\n"
-              "address the cluster knows.",
+              "Without NODE, kvctl pings the first endpoint that answers. With NODE, it pings\n"
+              "that node at the address that the cluster has for it.",
           .examples = {"kvctl ping", "kvctl ping n2"},
           .max_arguments = 1,
           .choices = "NODE"};
@@ -148,10 +148,11 @@ CommandSpec LogLevelCommand() {
   return {.name = "log-level",
           .run = SetLogLevel,
           .usage = "NODE trace|debug|info|warn|error",
-          .text = "how much a node writes to its log, from now on",
+          .text = "change the log level of a running node",
           .more =
-              "Until the node restarts, or reads its file again (SIGHUP): that says how much\n"
-              "it is then. Needs the right admin, and no majority.",
+              "The new level applies until the node restarts or reloads its cluster file on\n"
+              "SIGHUP. The level in that file then applies again. This command requires the\n"
+              "admin right, and works even if the cluster has no quorum.",
           .examples = {"kvctl log-level n2 debug"},
           .min_arguments = 2,
           .max_arguments = 2,

@@ -117,19 +117,23 @@ CommandSpec PreferCommand() {
       .name = "prefer",
       .run = Prefer,
       .usage = "NODE | --zone ZONE | --none [--plan]",
-      .text = "put the owners where the application is",
+      .text = "move partition owners close to your application",
       .more =
-          "The node, or the nodes of the zone, own every partition of which they have a\n"
-          "replica. No replica moves, and all keys are served meanwhile. A node that is\n"
-          "down or unfit is passed over until it is healthy. Waits 30 s or --timeout for\n"
-          "the owners to move: rc 12 if they have not, but the preference is stored.",
+          "Makes the node, or the nodes of the zone, the owner of every partition of which\n"
+          "they have a replica. The owner serves the reads and writes of a partition. No\n"
+          "replicas are moved, and all keys stay available. A preferred node that is down\n"
+          "or unhealthy is skipped until it recovers.\n"
+          "\n"
+          "kvctl waits up to 30 seconds, or until --timeout, for the ownership to move. If\n"
+          "it has not moved by then, the exit code is 12, but the preference is still\n"
+          "saved.",
       .examples = {"kvctl prefer n1", "kvctl prefer --zone east --plan", "kvctl prefer --none"},
       .max_arguments = 1,
       .choices = "NODE",
       .options = {
           {.name = "zone", .value = "ZONE", .text = "prefer the nodes of this zone", .once = true},
           {"none", 0, "", "", "spread the owners evenly, as in a new cluster"},
-          {"plan", 0, "", "", "show what it would do, and change nothing"}}};
+          {"plan", 0, "", "", "only show the plan, and change nothing"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -204,23 +204,25 @@ CommandSpec TopCommand() {
   return {.name = "top",
           .run = Top,
           .usage = "[--keys] [--clients] [--interval DUR] [--count N]",
-          .text = "what the nodes are doing, live",
+          .text = "show the live activity of the nodes",
           .more =
-              "Reads per second by the node that was asked, writes by the one that owns their\n"
-              "partition, and how long half of them and 99% took at most, about; how much the\n"
-              "nodes hold, how fast that grows, and the partitions that are written most.\n"
-              "q ends it.\n\n"
-              "--keys and --clients show who is busy instead, over gRPC and the Redis port,\n"
-              "from a sample of the last 3 to 4 s. They need the right admin, and show only\n"
-              "keys that you may read.",
+              "Shows the reads and writes per second of each node, with their approximate\n"
+              "median and 99th percentile latencies. A read counts for the node that received\n"
+              "it, and a write counts for the node that owns its partition. The screen also\n"
+              "shows how much data each node holds, how fast that data grows, and which\n"
+              "partitions get the most writes. Press q to quit.\n"
+              "\n"
+              "--keys and --clients show the busiest keys and clients instead. The figures\n"
+              "come from a sample of the gRPC and Redis requests of the last 3 to 4 seconds.\n"
+              "These options require the admin right, and show only keys that you may read.",
           .examples = {"kvctl top", "kvctl top --interval 5s --count 12 -o json",
                        "kvctl top --keys --clients --count 1"},
-          .options = {{"keys", 0, "", "", "the busiest keys"},
-                      {"clients", 0, "", "", "the busiest clients"},
-                      {"by-bytes", 0, "", "", "rank them by bytes, not by reads and writes"},
-                      {"limit", 0, "N", "", "show N of them, default 10"},
-                      {"interval", 0, "DUR", "", "between two looks, default 1s"},
-                      {"count", 0, "N", "", "stop after N pages"}}};
+          .options = {{"keys", 0, "", "", "show the busiest keys"},
+                      {"clients", 0, "", "", "show the busiest clients"},
+                      {"by-bytes", 0, "", "", "rank by bytes instead of by reads and writes"},
+                      {"limit", 0, "N", "", "show N keys or clients (default 10)"},
+                      {"interval", 0, "DUR", "", "time between updates (default 1s)"},
+                      {"count", 0, "N", "", "exit after N updates"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -136,15 +136,17 @@ CommandSpec VerifyCommand() {
           .usage = "[--partition N]",
           .text = "check that all replicas are intact and equal",
           .more =
-              "Every node verifies the checksums of its files. The replicas of one partition\n"
-              "after the other then read all their keys at the same log entry, and are\n"
-              "compared. Reads and writes go on. It needs the right admin.\n"
+              "Every node first verifies the checksums of its files. Then, for one partition\n"
+              "at a time, all replicas read their keys at the same point in the log, and the\n"
+              "results are compared. The cluster keeps serving reads and writes. This command\n"
+              "requires the admin right. To check a backup instead, use kvctl backup verify.\n"
               "\n"
-              "rc 0 if all are equal, 11 if one is damaged or differs, and otherwise 12 if one\n"
-              "could not be compared. --timeout is of each call, which may take a second.\n"
-              "For the files of a backup, see kvctl backup verify.",
+              "The exit code is 0 if all replicas are equal, and 11 if one is damaged or\n"
+              "differs. Otherwise it is 12 if a replica could not be compared. --timeout\n"
+              "applies to each request, and a request can take a second.",
           .examples = {"kvctl verify", "kvctl verify --partition 7 -o json"},
-          .options = {{"partition", 0, "N", "", "only this one; system: the system group"}}};
+          .options = {{"partition", 0, "N", "",
+                       "check only partition N, or \"system\" for the system group"}}};
 }
 
 }  // namespace kvd::kvctl

@@ -62,38 +62,46 @@ Result<> Wait(Session& session, const CommandLine& line) {
                     [&](Readiness& readiness) { return readiness.IsReady(nodes); });
 }
 
+constexpr std::string_view kWaitHelpText =
+    "--ready waits until every node has its replicas and accepts large writes. It\n"
+    "checks the cluster every 100 ms. When --timeout expires, the exit code is 12 if\n"
+    "the cluster is not healthy, and 5 if no node answered.\n"
+    "\n"
+    "--can-stop waits until every key has a majority of complete replicas without\n"
+    "NODE, no node is unstable, and large messages pass between all nodes. It exits\n"
+    "immediately with code 3 if the node is unknown, and with code 10 if keys have\n"
+    "fewer than three replicas. kvctl must be able to reach all running nodes but\n"
+    "one.\n"
+    "\n"
+    "--job waits until a job has ended, with no time limit by default. The exit code\n"
+    "is 12 if the job was aborted, or if you set --timeout and it expires.\n"
+    "\n"
+    "--key waits until the key exists, has the value in --value, or, with --absent,\n"
+    "does not exist. It keeps waiting through outages, with no time limit by\n"
+    "default. If you set --timeout and it expires, the exit code is 12. In this\n"
+    "form, give the private key of a client certificate directly after the\n"
+    "certificate, as in --cert FILE --key FILE.";
+
 }  // namespace
 
 CommandSpec WaitCommand() {
-  return {
-      .name = "wait",
-      .run = Wait,
-      .usage = "--ready [--nodes N] | --can-stop NODE | --job ID | --key KEY",
-      .text = "wait for a healthy cluster, a safe stop, a job or a key",
-      .more =
-          "Looks at the cluster every 100 ms until --timeout. Then rc 12 if it is not\n"
-          "healthy, 5 if nobody answered. A job takes its time, unless --timeout is given:\n"
-          "rc 12 if it was aborted, or not done by then.\n"
-          "\n"
-          "--can-stop waits until every key keeps a majority of complete replicas without\n"
-          "NODE, no node is unstable, and large messages pass between all nodes. It exits\n"
-          "at once with rc 3 for an unknown node, and with rc 10 if keys have fewer than\n"
-          "three replicas. It must reach all running nodes but one.\n"
-          "\n"
-          "--key waits until the key exists, has a --value, or is --absent. It waits\n"
-          "through outages, and has no time limit unless --timeout is given: rc 12 if it is\n"
-          "over. The private key of a certificate then goes directly after --cert FILE.",
-      .examples = {"kvctl wait --ready --nodes 3 --timeout 60s",
-                   "kvctl wait --can-stop n2 --timeout 60s", "kvctl wait --job 1",
-                   "kvctl wait --key config/mode --value live --timeout 10m"},
-      .options = {{"ready", 0, "", "", "every node has its replicas, takes large writes"},
-                  {"nodes", 0, "N", "", "and there are at least N"},
-                  {"can-stop", 0, "NODE", "", "stopping NODE now would stop no key", false, "NODE"},
-                  {"job", 0, "ID", "", "the job has ended", false, "JOB"},
-                  {"key", 0, "KEY", "", "the key exists"},
-                  {"value", 0, "TEXT", "", "with --key: it has this value"},
-                  {"absent", 0, "", "", "with --key: it does not exist"},
-                  kKeyEncoding}};
+  return {.name = "wait",
+          .run = Wait,
+          .usage = "--ready [--nodes N] | --can-stop NODE | --job ID | --key KEY",
+          .text = "wait for a healthy cluster, a safe stop, a job or a key",
+          .more = kWaitHelpText,
+          .examples = {"kvctl wait --ready --nodes 3 --timeout 60s",
+                       "kvctl wait --can-stop n2 --timeout 60s", "kvctl wait --job 1",
+                       "kvctl wait --key config/mode --value live --timeout 10m"},
+          .options = {
+              {"ready", 0, "", "", "wait until the cluster is healthy"},
+              {"nodes", 0, "N", "", "also wait until it has at least N nodes"},
+              {"can-stop", 0, "NODE", "", "wait until NODE can be stopped safely", false, "NODE"},
+              {"job", 0, "ID", "", "wait until this job has ended", false, "JOB"},
+              {"key", 0, "KEY", "", "wait until this key exists"},
+              {"value", 0, "TEXT", "", "with --key, wait until it has this value"},
+              {"absent", 0, "", "", "with --key, wait until it does not exist"},
+              kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

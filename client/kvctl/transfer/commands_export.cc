@@ -195,6 +195,27 @@ Result<> Export(Session& session, const CommandLine& line) {
   return ExportToFile(session, query, format, file);
 }
 
+constexpr std::string_view kExportHelpText =
+    "Writes one line for each key, in no particular order, to FILE or standard\n"
+    "output. The format is CSV or TSV if FILE ends in .csv or .tsv, and JSON Lines\n"
+    "otherwise. Add .gz to the name to compress the file. A large Redis collection\n"
+    "takes many lines, and can be exported only as JSON Lines.\n"
+    "\n"
+    "The export shows all keys as they were at a single moment. It exits with code 3\n"
+    "if its snapshot is lost, for example after a minute on a full disk. With\n"
+    "--no-atomic, it needs no snapshot, and a key that exists during the whole\n"
+    "export is written exactly once.\n"
+    "\n"
+    "In CSV and TSV, kvctl puts an apostrophe before text that a spreadsheet would\n"
+    "change, such as 007, or run as a formula. kvctl import removes the apostrophe.\n"
+    "If another program will read the file, add --raw-cells.\n"
+    "\n"
+    "FILE appears only when it is complete, and only you can read it. Until then,\n"
+    "kvctl keeps its progress in FILE.partial and FILE.resume. After an\n"
+    "interruption, --resume exports the remaining keys as they are at that later\n"
+    "time. There is no time limit by default. If you set --timeout and it expires,\n"
+    "the exit code is 12.";
+
 }  // namespace
 
 CommandSpec ExportCommand() {
@@ -202,21 +223,7 @@ CommandSpec ExportCommand() {
           .run = Export,
           .usage = "[FILE|-] [--prefix PREFIX] [--format FORMAT] [--resume]",
           .text = "write keys and values to a file",
-          .more =
-              "Writes a line per key, in no order, to FILE or standard output: CSV or TSV if\n"
-              "FILE ends in .csv or .tsv, else JSON lines. A further .gz compresses it. The\n"
-              "keys are of one moment. rc 3 if the snapshot of that moment is lost, as after\n"
-              "a minute on a full disk. With --no-atomic the export needs no snapshot, and a\n"
-              "key that exists throughout comes exactly once.\n"
-              "A large collection of the Redis port takes many lines, and needs JSON lines.\n"
-              "\n"
-              "In CSV and TSV, an apostrophe keeps a spreadsheet from changing text such as 007\n"
-              "or running a formula. import removes it. For other programs, add --raw-cells.\n"
-              "\n"
-              "FILE appears when it is complete, and only you may read it. Until then there are\n"
-              "FILE.partial and FILE.resume, from which --resume continues after any\n"
-              "interruption, at a later moment. There is no time limit unless --timeout is\n"
-              "given: rc 12 if it is over.",
+          .more = kExportHelpText,
           .examples = {"kvctl export all.jsonl", "kvctl export all.jsonl --resume",
                        "kvctl export --prefix user: -", "kvctl export users.csv.gz --prefix user:"},
           .max_arguments = 1,
@@ -224,9 +231,9 @@ CommandSpec ExportCommand() {
           .options = {kKeyPrefix,
                       kFromKey,
                       kToKey,
-                      {"format", 0, "FORMAT", "", "jsonl csv tsv; default by the name of FILE",
+                      {"format", 0, "FORMAT", "", "jsonl, csv or tsv (default: by FILE's name)",
                        false, "jsonl|csv|tsv"},
-                      {"raw-cells", 0, "", "", "add no apostrophes; not for spreadsheets"},
+                      {"raw-cells", 0, "", "", "add no apostrophes; unsafe for spreadsheets"},
                       {"resume", 0, "", "", "continue an interrupted export to FILE"},
                       kAtomicRead,
                       kNoAtomicRead,

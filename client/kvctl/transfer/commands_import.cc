@@ -375,48 +375,58 @@ Result<> Import(Session& session, const CommandLine& line) {
   return WriteRecords(session, line, reader, options.first_line);
 }
 
+constexpr std::string_view kImportHelpText =
+    "Writes the keys of a file to the cluster. Existing keys are overwritten, and\n"
+    "kvctl undo cannot bring them back. The file may be compressed with gzip. kvctl\n"
+    "detects the format from the file's name and content:\n"
+    "  jsonl     objects such as {\"key\":\"a\",\"value\":\"1\"}, as export writes them\n"
+    "  json      an array of such objects\n"
+    "  object    one object with all keys, such as {\"a\":\"1\",\"b\":2}\n"
+    "  csv, tsv  rows with a key and a value, or with the fields that a header names\n"
+    "  env       lines of the form NAME=VALUE\n"
+    "  etcd      the output of etcdctl get --prefix -w json\n"
+    "  consul    the output of consul kv export\n"
+    "\n"
+    "A record can also have the fields ttl_ms or expires_at_ms, and encoding (utf-8\n"
+    "or base64). If several lines have the same key, the last one wins, or the first\n"
+    "one with --if-absent. Lines that have expired by the cluster's clock are\n"
+    "skipped and counted. If the last line for a key has expired, the key therefore\n"
+    "keeps the value from the earlier line.\n"
+    "\n"
+    "A key with an etcd lease or a Consul lock would never expire in kvd. If the\n"
+    "file has such a key, kvctl writes nothing and exits with code 10, unless you\n"
+    "give --skip-leased or --keep-leased.\n"
+    "\n"
+    "kvctl checks a whole file before it writes. If a line is invalid, it writes\n"
+    "nothing and exits with code 11. A pipe is imported up to its first invalid\n"
+    "line. If the cluster sets lower size limits for keys or values, a violation is\n"
+    "found only while writing.\n"
+    "\n"
+    "If an import stops early, it prints the line number to pass to --from-line.\n"
+    "There is no time limit by default. If you set --timeout and it expires, the\n"
+    "exit code is 12.";
+
 }  // namespace
 
 CommandSpec ImportCommand() {
   return {.name = "import",
           .run = Import,
           .usage = "FILE|- [--format FORMAT] [--if-absent] [--dry-run]",
-          .text = "put the keys of a file: JSON, CSV, .env, etcd, Consul",
-          .more =
-              "Tells the format from the name and the content, also of a gzipped file:\n"
-              "  jsonl   {\"key\":\"a\",\"value\":\"1\"}, one after the other, as export writes\n"
-              "  json    the same, in an array\n"
-              "  object  {\"a\":\"1\",\"b\":2}\n"
-              "  csv tsv rows of a key and a value, or a header with the names of the fields\n"
-              "  env     NAME=VALUE\n"
-              "  etcd    the output of etcdctl get --prefix -w json\n"
-              "  consul  the output of consul kv export\n"
-              "Further fields are ttl_ms or expires_at_ms, and encoding (utf-8 or base64).\n"
-              "Of several lines with one key the last wins, with --if-absent the first. Lines\n"
-              "that have expired by the cluster's clock are left out and counted. If the last\n"
-              "line of a key has expired, the key keeps the value of the earlier line.\n"
-              "\n"
-              "A key with an etcd lease, or a lock of Consul, would never expire here. It means\n"
-              "rc 10 with nothing written, unless --skip-leased or --keep-leased is given.\n"
-              "Keys that exist are overwritten, and kvctl undo cannot bring them back.\n"
-              "\n"
-              "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"
-              "is imported up to its first bad line. An import that stops names the line for\n"
-              "--from-line. There is no time limit unless --timeout is given: rc 12 if it is\n"
-              "over. A cluster's lower limits on keys and values show only while writing.",
+          .text = "load keys from a JSON, CSV, .env, etcd or Consul file",
+          .more = kImportHelpText,
           .examples = {"kvctl import all.jsonl", "zcat all.jsonl.gz | kvctl import -",
                        "kvctl import users.csv.gz --dry-run"},
           .min_arguments = 1,
           .max_arguments = 1,
           .choices = "FILE",
-          .options = {{"format", 0, "FORMAT", "", "one of those above", false,
+          .options = {{"format", 0, "FORMAT", "", "use this format instead of detecting it", false,
                        "jsonl|json|object|csv|tsv|env|etcd|consul"},
-                      {"delimiter", 0, "SIGN", "", "of a table; default: comma, semicolon or tab"},
-                      {"header", 0, "", "", "the first row of a table is no key"},
-                      {"no-header", 0, "", "", "the first row of a table is a key"},
-                      {"if-absent", 0, "", "", "leave keys that exist as they are"},
-                      {"skip-leased", 0, "", "", "leave out keys with a lease, such as locks"},
-                      {"keep-leased", 0, "", "", "import them as keys that never expire"},
+                      {"delimiter", 0, "SIGN", "", "column separator (default: detect , ; or tab)"},
+                      {"header", 0, "", "", "treat the first row of a table as a header"},
+                      {"no-header", 0, "", "", "treat the first row of a table as data"},
+                      {"if-absent", 0, "", "", "do not overwrite existing keys"},
+                      {"skip-leased", 0, "", "", "skip keys that have a lease, such as locks"},
+                      {"keep-leased", 0, "", "", "import leased keys as keys that never expire"},
                       {"dry-run", 0, "", "", "check the lines, and write nothing"},
                       {"from-line", 0, "N", "", "skip the lines before line N"}}};
 }

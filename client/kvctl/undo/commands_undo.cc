@@ -260,34 +260,40 @@ Result<> Undo(Session& session, const CommandLine& line) {
   return Undoing(session, line, status, *std::move(records), std::move(record)).Run();
 }
 
+constexpr std::string_view kUndoHelpText =
+    "Some commands save the keys that they overwrite or delete in an undo record on\n"
+    "this machine. These are restore --overwrite, restore --exact, del --prefix\n"
+    "--undo, and replicate when it first starts. If such a command cannot save a\n"
+    "key, it exits with code 10 before it changes that key. Records are kept for\n"
+    "seven days. They contain your data, so protect them like a backup.\n"
+    "\n"
+    "kvctl undo takes the cluster's latest record, shows what it would change, and\n"
+    "asks for confirmation. It then restores the saved keys and deletes the added\n"
+    "ones. If the command created a standby, the standby becomes writable again.\n"
+    "Keys that other clients have written since are listed and left unchanged. If an\n"
+    "undo is interrupted, run it again. To revert an earlier command, or an undo\n"
+    "itself, give the name of its record.\n"
+    "\n"
+    "The exit code is 3 if there is no record, or if a later command, such as an\n"
+    "import or a plain restore, changed keys without saving them. If a record is\n"
+    "damaged or incomplete, kvctl restores what it can, and exits with code 11 or\n"
+    "12.";
+
 }  // namespace
 
 CommandSpec UndoCommand() {
   return {.name = "undo",
           .run = Undo,
           .usage = "[RECORD] [--dry-run] | --list",
-          .text = "take back a restore or a copy",
-          .more =
-              "restore --overwrite, restore --exact, the first start of replicate and\n"
-              "del --prefix --undo save the keys that they displace, in a record on this\n"
-              "machine. Records are as secret as a backup, and are kept for seven days.\n"
-              "A command that cannot save a key stops before it destroys it, with rc 10.\n"
-              "\n"
-              "undo takes the latest record of the cluster, shows the effect, and asks. It\n"
-              "puts the keys back, deletes the added ones, and ends the copy's standby. Keys\n"
-              "that others have written since stay, and are named. After an interruption,\n"
-              "run it again. To take back an earlier command, or an undo, name its record.\n"
-              "\n"
-              "rc 3 if there is no record, or if a later command has saved nothing, such as an\n"
-              "import or a plain restore. Of a damaged or partial record it puts back what it\n"
-              "can, and ends with rc 11 or 12.",
+          .text = "revert a restore, a copy or the deletion of a prefix",
+          .more = kUndoHelpText,
           .examples = {"kvctl undo", "kvctl undo --list"},
           .min_arguments = 0,
           .max_arguments = 1,
           .choices = "RECORD",
-          .options = {{"list", 0, "", "", "the records of all clusters; needs no cluster"},
+          .options = {{"list", 0, "", "", "list all undo records; needs no cluster"},
                       {"dry-run", 0, "", "", "show the effect, and change nothing"},
-                      {"overwrite", 0, "", "", "also replace keys that were written since"},
+                      {"overwrite", 0, "", "", "also revert keys that others wrote since"},
                       kNoUndo,
                       kUndoDir}};
 }

@@ -385,47 +385,60 @@ Result<> WatchKeys(Session& session, const CommandLine& line) {
   return WithSuffix(ended.status(), fmt::format(". To begin anew, remove {}", *name));
 }
 
+constexpr std::string_view kWatchHelpText =
+    "Prints the existing keys first, and then their changes. Each event is one line\n"
+    "with fields separated by tabs: the type (put, deleted or expired), the key, and\n"
+    "the value of a put. A slow reader gets the latest state of a key instead of\n"
+    "every change.\n"
+    "\n"
+    "The watch never misses a deletion silently. To find deletions after a long\n"
+    "disconnection, it remembers up to 4 MiB of key names. If that is not enough, it\n"
+    "exits with code 10. With --restarts, it instead prints a restart event that\n"
+    "names a range, followed by all current keys of that range.\n"
+    "\n"
+    "--exec runs COMMAND with sh, once for each event and in order. COMMAND gets the\n"
+    "value on standard input, and the rest of the event in KVCTL_WATCH_EVENT,\n"
+    "KVCTL_WATCH_KEY and KVCTL_WATCH_VERSION. A key that contains a NUL byte is\n"
+    "passed in hex, and KVCTL_WATCH_ENCODING is then set to hex. If COMMAND fails,\n"
+    "the watch exits with the same code, and a run with --resume repeats the event.\n"
+    "\n"
+    "A large Redis collection has no single value to pass to COMMAND, so the watch\n"
+    "exits with code 1. With --accept-parts, COMMAND runs with empty input and\n"
+    "KVCTL_WATCH_HAS_PARTS=1 instead.\n"
+    "\n"
+    "With --atomic, events come in groups that never split a transaction, and the\n"
+    "line \"update\" follows each group. COMMAND runs once for each group, and gets\n"
+    "its lines on standard input.\n"
+    "\n"
+    "The watch continues through outages, and reports them on standard error. When\n"
+    "--timeout expires, it exits with code 0 if it has caught up, and with code 12\n"
+    "otherwise. KVCTL_TIMEOUT does not end a watch.\n"
+    "\n"
+    "Because --key has its own meaning here, give the private key of a client\n"
+    "certificate directly after the certificate, as in --cert FILE --key FILE.";
+
 }  // namespace
 
 CommandSpec WatchCommand() {
   return {.name = "watch",
           .run = WatchKeys,
           .usage = "[PREFIX | --key KEY] [--from-now] [--resume FILE]",
-          .text = "print keys, and then their changes",
-          .more =
-              "Prints a line per event: put, deleted or expired, a tab, the key, and for a put\n"
-              "a tab and the value. The keys that exist come first. A slow reader gets the\n"
-              "newest state of a key instead of every change. Every deletion is reported, or\n"
-              "the watch ends with rc 10: after a long absence, with over 4 MiB of names. With\n"
-              "--restarts it goes on, and restart names a range whose keys follow anew.\n"
-              "\n"
-              "--exec runs COMMAND with sh, once per event and in order. The value is on\n"
-              "standard input. KVCTL_WATCH_EVENT, KVCTL_WATCH_KEY and KVCTL_WATCH_VERSION have\n"
-              "the rest. A key with a NUL byte is in hex, and KVCTL_WATCH_ENCODING is then hex.\n"
-              "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
-              "A large collection of the Redis port has no value, and ends the watch: rc 1.\n"
-              "With --accept-parts, COMMAND gets no input for it, and KVCTL_WATCH_HAS_PARTS=1.\n"
-              "\n"
-              "--atomic never splits a transaction. The line \"update\" follows the events of a\n"
-              "whole change. COMMAND runs once for them, with their lines on standard input.\n"
-              "\n"
-              "The watch goes on through outages, and reports them on standard error. --timeout\n"
-              "ends it: rc 0 if it has caught up, else 12. KVCTL_TIMEOUT does not. The private\n"
-              "key of a certificate goes directly after --cert FILE.",
+          .text = "print keys, and then follow their changes",
+          .more = kWatchHelpText,
           .examples = {"kvctl watch config/", "kvctl watch --key config/mode --from-now -o json",
                        "kvctl watch config/ --resume config.token --exec ./reload.sh"},
           .max_arguments = 1,
           .prints_bytes = true,
           .choices = "KEY",
-          .options = {{"key", 0, "", "", "the argument is one key, not a prefix"},
-                      {"from-now", 0, "", "", "only changes, not the keys that exist"},
-                      {"resume", 0, "FILE", "", "continue from this file, and keep it up to date"},
-                      {"keys-only", 0, "", "", "without the values"},
-                      {"atomic", 0, "", "", "only states that the keys have had"},
-                      {"changes-only", 0, "", "", "without puts that only change the expiry time"},
-                      {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
-                       "FILE", true},
-                      {"restarts", 0, "", "", "report restarts, and all their keys"},
+          .options = {{"key", 0, "", "", "watch a single key instead of a prefix"},
+                      {"from-now", 0, "", "", "skip the existing keys, and print only changes"},
+                      {"resume", 0, "FILE", "", "save progress in FILE, and continue from it"},
+                      {"keys-only", 0, "", "", "leave out the values"},
+                      {"atomic", 0, "", "", "never report only a part of a transaction"},
+                      {"changes-only", 0, "", "", "skip puts that change only the expiry time"},
+                      {"exec", 0, "COMMAND", "", "run COMMAND for each event instead of printing",
+                       false, "FILE", true},
+                      {"restarts", 0, "", "", "report restart events, and their keys again"},
                       {"accept-parts", 0, "", "", "run COMMAND for large collections too"},
                       kKeyEncoding}};
 }
