@@ -23,7 +23,7 @@ namespace kvd::kvctl {
 inline constexpr OptionSpec kKeyEncoding{
     .name = "key-encoding", .value = "hex|base64", .text = "KEY is given in hex or base64"};
 inline constexpr OptionSpec kRequestId{
-    .name = "request-id", .value = "ID", .text = "repeat a write of unknown outcome (rc 7)"};
+    .name = "request-id", .value = "ID", .text = "safely retry a write that had exit code 7"};
 inline constexpr OptionSpec kIfAbsent{.name = "if-absent",
                                       .text = "only if the key does not exist"};
 inline constexpr OptionSpec kIfExists{.name = "if-exists", .text = "only if the key exists"};
@@ -33,14 +33,14 @@ inline constexpr OptionSpec kIfValue{
     .name = "if-value", .value = "TEXT", .text = "only if the key has this value"};
 inline constexpr OptionSpec kIfEnd{.name = "if-end",
                                    .value = "HOW",
-                                   .text = "only if its end is: none set before after",
+                                   .text = "test the expiry time: none set before after",
                                    .choices = "none|set|before|after"};
 inline constexpr OptionSpec kTtl{
     .name = "ttl", .value = "TTL", .text = "the key expires after 500ms, 30s, 1h30m, 7d, 1y"};
 inline constexpr OptionSpec kTtlIfNew{
-    .name = "ttl-if-new", .value = "TTL", .text = "as --ttl for a new key, else as --keep-ttl"};
+    .name = "ttl-if-new", .value = "TTL", .text = "--ttl if the key is new, otherwise --keep-ttl"};
 inline constexpr OptionSpec kKeepTtl{.name = "keep-ttl",
-                                     .text = "the key keeps the end that it has"};
+                                     .text = "the key keeps its current expiry time"};
 inline constexpr OptionSpec kExpiresAt{
     .name = "expires-at", .value = "TIME", .text = "the key expires at 2030-01-31T12:00:00Z"};
 inline constexpr OptionSpec kSetTtl{
@@ -60,9 +60,9 @@ inline constexpr OptionSpec kConsistency{.name = "consistency",
                                          .text = "linearizable, or stale: any replica answers",
                                          .choices = "linearizable|stale"};
 inline constexpr OptionSpec kAtomicRead{.name = "atomic",
-                                        .text = "fail rather than show keys of several moments"};
+                                        .text = "fail unless all keys are from one instant"};
 inline constexpr OptionSpec kNoAtomicRead{.name = "no-atomic",
-                                          .text = "accept keys of several moments"};
+                                          .text = "accept keys from different instants"};
 
 template <typename T>
 Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
