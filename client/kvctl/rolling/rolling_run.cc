@@ -49,7 +49,7 @@ PollResult PollResultOfCheck(const Readiness::Answer& answer) {
 Result<> ResultOfNodeCommand(const std::string& node, const std::string& program,
                              const CommandEnd& end) {
   using enum CommandEnd::Kind;
-  const Result<> result = ResultOfEnd(program, end);
+  Result<> result = ResultOfEnd(program, end);
   if (result.ok() || end.kind == kNotStarted) return result;
   if (end.kind == kEnded) {
     return NotDoneInTime(fmt::format(

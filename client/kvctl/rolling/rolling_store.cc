@@ -25,8 +25,7 @@ std::string RollingKey(const Uuid& cluster_id, std::string_view name) {
 }
 
 Failure RollingLockRefused(const client::Error& error) {
-  const Failure failure = WithPrefix("no command was run, because the lock failed: ",  //
-                                     FromError(error));
+  Failure failure = WithPrefix("no command was run, because the lock failed: ", FromError(error));
   if (error.reason != Reason::kPermissionDenied) return failure;
   return WithSuffix(failure, "; if you are sure that no other run is under way, add --no-lock");
 }
