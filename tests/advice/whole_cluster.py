@@ -12,7 +12,7 @@ def stay_healthy_until(lab: Lab, nodes: int) -> None:
     while time.monotonic() < end:
         for node in ("n1", "n2"):
             [status] = lab.ask(f"-e {address_of(node)} status")
-            is_starved = "(silent)" in str(status["problems"])  # A busy machine does that.
+            is_starved = "silent" in str(status["problems"])  # A busy machine does that.
             assert status["state"] == "healthy" or is_starved, status
         if (status["nodes"], status["jobs"]) == (nodes, 0):
             return

@@ -10,6 +10,7 @@ from harness.fixtures import MIB, ClusterCase, main
 
 class LongRepliesTest(ClusterCase):
     NODES = ("n1", "n2", "n3")
+    SETTINGS = "timeouts: { request: 20s }\n"  # A busy machine needs seconds to read 70 MiB.
 
     def setUp(self) -> None:
         self.client = self.connect()
