@@ -5,8 +5,8 @@ kvd_module(server/rpc
           codec/convert_membership.cc codec/convert_parts.cc codec/convert_peer.cc codec/convert_raft.cc
           codec/convert_repair.cc codec/convert_scan.cc codec/convert_write.cc
           codec/convert_transaction.cc codec/convert_watch.cc codec/errors.cc codec/packed_appends.cc
-          peer/connector.cc peer/directory.cc peer/fragment_assembler.cc peer/fragment_window.cc
-          peer/frame_queue.cc peer/hello_client.cc peer/multiplexer.cc
+          peer/bulk_sorter.cc peer/connector.cc peer/directory.cc peer/fragment_assembler.cc
+          peer/fragment_window.cc peer/frame_queue.cc peer/hello_client.cc peer/multiplexer.cc
           peer/link.cc peer/links.cc peer/peer_link.cc peer/peer_service.cc peer/probe.cc
           services/admin_service.cc services/cluster_service.cc services/health_service.cc
           services/kv_service.cc services/pipeline_call.cc services/pipeline_flow.cc

@@ -1,13 +1,11 @@
 #include "server/rpc/peer/fragment_assembler.h"
 
-#include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <utility>
-#include <variant>
 
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/wire_frame.h"
+#include "server/rpc/peer/bulk_sorter.h"
 #include "server/rpc/transport/channel.h"
 
 namespace kvd::rpc {
@@ -35,22 +33,12 @@ FragmentAssembler::Incoming FragmentAssembler::Take(peer_pb::Frame& wire, Instan
   return in;
 }
 
-// The envelope and the state of the log stay those of `frame`, because they must never go back.
 bool FragmentAssembler::AddJoined(node::Frame& frame) {
   WireFrame wire;
   if (!wire.Renew().ParseFromString(std::exchange(fragments_, {}))) return false;
   std::optional<node::Frame> joined = rpc::Take(wire.frame());
   if (!joined) return false;
-  const bool has_beats = std::ranges::any_of(joined->raft, [](const node::GroupMessage& each) {
-    return std::holds_alternative<raft::Beat>(each.message.body);
-  });
-  // The heartbeat cannot vouch for the freshness of beats that are older than itself.
-  if (frame.heartbeat && has_beats) frame.heartbeat->settled = 0;
-  frame.reply_now = frame.reply_now || joined->reply_now;
-  std::ranges::move(joined->raft, std::back_inserter(frame.raft));
-  std::ranges::move(joined->forwards, std::back_inserter(frame.forwards));
-  std::ranges::move(joined->replies, std::back_inserter(frame.replies));
-  std::ranges::move(joined->chunks, std::back_inserter(frame.chunks));
+  JoinBulk(*std::move(joined), frame);
   return true;
 }
 

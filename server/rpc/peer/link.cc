@@ -34,7 +34,7 @@ Link::Link(std::shared_ptr<LinkListener> listener, EventLoop& loop)
 
 std::vector<uint64_t> Link::Queue(node::Frame&& frame) {
   runtime::EffectLock lock(&mu_);
-  if (!ended_) return queue_.Add(std::move(frame));
+  if (!ended_) return queue_.Add(std::move(frame), runtime::SteadyClock().Now());
   return ForwardsOf(frame);
 }
 
@@ -50,8 +50,8 @@ void Link::Flush() {
 }
 
 Multiplexer::Outgoing Link::TakeQueued(bool& must_end) {
-  const Instant now = runtime::SteadyClock().Now();
   runtime::EffectLock lock(&mu_);
+  const Instant now = runtime::SteadyClock().Now();
   must_end = queue_.HasOutdatedForwards(now);
   Multiplexer::Outgoing next = ended_ || must_end ? Multiplexer::Outgoing() : queue_.Take(now);
   sending_ = !next.empty();

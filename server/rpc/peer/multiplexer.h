@@ -1,18 +1,11 @@
 // Decides what a link writes next, so that bulk data does not hold up the other messages.
 //
 // A large message can take seconds on a slow link. If heartbeats waited behind it, the peer would
-// suspect this node, and Raft's timers would depose the leaders on both sides. Large messages,
-// snapshots and the entries for replicas that catch up therefore have a queue of their own. Its
-// frames are encoded and cut into small *fragments*, of which only a few are in flight
-// (fragment_window.h). Each travels in an ordinary frame, and the peer joins them again
-// (fragment_assembler.h). All other messages pass between the fragments, with two exceptions:
-//
-//   - A leader's messages for one group keep their order. Otherwise it would take the large append
-//     for lost, and send it again. A copy of each periodic Raft heartbeat goes ahead, with the
-//     round 0. That keeps the timers of both replicas quiet, but proves nothing about appends or
-//     reads.
-//   - Forwarded operations of one partition keep their order, except for gets. A write that has
-//     timed out thus cannot replace a later one.
+// suspect this node, and Raft's timers would depose the leaders on both sides. Bulk data
+// (bulk_sorter.h) therefore has a queue of its own. Its frames are encoded and cut into small
+// *fragments*, of which only a few are in flight (fragment_window.h). Each travels in an ordinary
+// frame, and the peer joins them again (fragment_assembler.h). The other messages pass between the
+// fragments.
 //
 // A peer of 0.13.0 cannot join fragments, and gets all messages from one queue.
 //
@@ -22,14 +15,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "common/clock.h"
-#include "common/types.h"
 #include "kvd/peer/v1/peer.pb.h"
 #include "server/node/core/messages.h"
+#include "server/rpc/peer/bulk_sorter.h"
 #include "server/rpc/peer/fragment_window.h"
 #include "server/rpc/peer/frame_queue.h"
 
@@ -49,7 +41,9 @@ class Multiplexer {
   };
 
   // Queues the contents of `frame`, like FrameQueue::Add(). Each of the two queues has its limits.
-  [[nodiscard]] std::vector<uint64_t> Add(node::Frame&& frame);
+  // For a moment after a pause of this node, large forwarded writes are refused too: they may
+  // date from before the pause, and would arrive after the peer has stopped guarding against that.
+  [[nodiscard]] std::vector<uint64_t> Add(node::Frame&& frame, Instant now);
 
   // Returns what may be written now.
   [[nodiscard]] Outgoing Take(Instant now);
@@ -66,14 +60,13 @@ class Multiplexer {
   [[nodiscard]] bool HasOutdatedForwards(Instant now) const;
 
  private:
-  [[nodiscard]] bool HasBulkIn(const node::Frame& frame) const;
-  [[nodiscard]] bool IsBulk(const node::GroupMessage& message) const;
-  [[nodiscard]] bool IsBulk(const node::Forward& forward) const;
-  [[nodiscard]] node::Frame ExtractBulk(node::Frame& frame);
+  static constexpr uint64_t kLargeMessageBytes = 32U << 10U;
+
+  void NoteTime(Instant now);
   [[nodiscard]] bool MustBulkWait() const;
   void AddFragment(Instant now, Outgoing& out);
-  void ReleaseOrder();
 
+  BulkSorter sorter_{kLargeMessageBytes};
   FrameQueue ordinary_{FrameQueue::Options{}};
   FrameQueue bulk_{FrameQueue::Options{}};
   topology::Envelope envelope_;  // Of the latest frame.
@@ -84,9 +77,8 @@ class Multiplexer {
   // When the bulk data last moved, or began to wait. nullopt if there is none.
   std::optional<Instant> bulk_moved_at_;
 
-  // These have messages in `bulk_` or `encoded_`, which their later messages must not overtake.
-  std::set<GroupId> ordered_groups_;
-  std::set<PartitionId> ordered_partitions_;
+  std::optional<Instant> used_at_;         // Of the latest Add() or Take().
+  Instant doubts_until_ = Instant::min();  // See Add().
 
   bool peer_reads_fragments_ = false;
   uint64_t fragments_received_ = 0;

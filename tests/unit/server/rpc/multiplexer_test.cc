@@ -20,7 +20,6 @@ namespace kvd::rpc {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 
 class MultiplexerTest : public ::testing::Test {
  protected:
@@ -34,13 +33,14 @@ class MultiplexerTest : public ::testing::Test {
 
   void Add(node::Frame frame) {
     frame.envelope = SomeEnvelope();
-    EXPECT_THAT(sender_.Add(std::move(frame)), IsEmpty());
+    for (const uint64_t id : sender_.Add(std::move(frame), now_)) refused_.push_back(id);
   }
 
   static node::Frame RaftFrame(uint32_t group, decltype(raft::Message::body) body) {
     node::Frame frame;
     frame.raft.push_back(
-        {GroupId{group}, {.from = ReplicaId{1}, .to = ReplicaId{2}, .term = 1, .body = body}});
+        {GroupId{group},
+         {.from = ReplicaId{1}, .to = ReplicaId{2}, .term = 1, .body = std::move(body)}});
     return frame;
   }
 
@@ -121,6 +121,7 @@ class MultiplexerTest : public ::testing::Test {
   FragmentAssembler assembler_;
   std::vector<std::string> arrived_;
   std::map<uint32_t, std::vector<Index>> indexes_;  // Of the appends that have arrived, by group.
+  std::vector<uint64_t> refused_;
   size_t written_bytes_ = 0;
   int signs_of_life_ = 0;
 };
@@ -188,8 +189,27 @@ TEST_F(MultiplexerTest, ForwardsThatHaveStoodStillForAPauseAreOutdated) {
     CarryReceipt();
     EXPECT_FALSE(sender_.HasOutdatedForwards(now_));
   } while (CarryOne());
-  Forward(2, 7, PutOfSize(kLarge));
   EXPECT_FALSE(sender_.HasOutdatedForwards(now_ + std::chrono::seconds(2)));
+}
+
+TEST_F(MultiplexerTest, AForwardIsOutdatedByAPauseBeforeItsFirstFragment) {
+  Forward(1, 7, PutOfSize(kLarge));
+  EXPECT_TRUE(sender_.HasOutdatedForwards(now_ + std::chrono::seconds(2)));
+}
+
+TEST_F(MultiplexerTest, LargeForwardsAreRefusedForAMomentAfterAPause) {
+  Heartbeat(1, 1);
+  CarryAll();
+  now_ += std::chrono::seconds(2);
+  Heartbeat(1, 2);
+  Forward(1, 7, PutOfSize(kLarge));
+  Forward(2, 7, PutOfSize(1));
+  now_ += std::chrono::milliseconds(100);
+  Forward(3, 7, PutOfSize(kLarge));
+  CarryAll();
+  EXPECT_THAT(refused_, ElementsAre(1));
+  EXPECT_THAT(arrived_, ::testing::IsSupersetOf({"forward 2", "forward 3"}));
+  EXPECT_THAT(arrived_, ::testing::Not(::testing::Contains("forward 1")));
 }
 
 TEST_F(MultiplexerTest, BulkDataMovesWhileSmallMessagesFillTheLink) {
