@@ -36,7 +36,8 @@ add_library(kvd_simulation STATIC
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc rules/sound_copies.cc
   rules/append_rules.cc
   rules/catch_up.cc rules/intents.cc rules/moments.cc rules/range_checks.cc rules/truth.cc rules/whole_updates.cc
-  world/disk.cc world/links.cc world/network.cc world/recovery.cc world/swarm.cc
+  ${PROJECT_SOURCE_DIR}/server/rpc/peer/bulk_sorter.cc
+  world/bulk_lane.cc world/disk.cc world/links.cc world/network.cc world/recovery.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 add_library(kvd::simulation ALIAS kvd_simulation)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)

@@ -124,6 +124,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.scans_snapshots =
       (draws_all && options.seed % 11 >= 9) || options.sabotage == Sabotage::kReadPastSnapshot;
   swarm.pauses_heartbeats = draws_all && options.seed % 7 == 0;
+  if (draws_all && options.seed % 19 < 6) swarm.bulk_bytes = 8U << (options.seed % 19);
   swarm.watches =
       (draws_all && options.seed % 3 != 2) || options.sabotage == Sabotage::kUpdateIgnoresMoment ||
       options.sabotage == Sabotage::kCatchUpMissesEvents ||

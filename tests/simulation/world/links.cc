@@ -210,7 +210,32 @@ void Links::Send(HostId host, NodeId id, node::Frame frame) {
     }
   }
   DropSome(frame);
-  if (!link->broken) Put(link, towards, Kind::kFrame, std::move(frame));
+  if (link->broken) return;
+  if (swarm_.bulk_bytes != 0) DelayBulk(link, towards, frame);
+  Put(link, towards, Kind::kFrame, std::move(frame));
+}
+
+// Bulk data arrives with a later frame, or alone after a while.
+void Links::DelayBulk(const LinkPtr& link, size_t towards, node::Frame& frame) {
+  std::optional<BulkLane>& lane = link->ends[towards].bulk;
+  if (!lane) lane.emplace(swarm_.bulk_bytes);
+  if (lane->HoldBack(frame)) {
+    const bool is_slow = !network_.is_calm() && world_.random().Chance(20'000);
+    const Duration delay = (is_slow ? 30 : 1) * network_.DrawDelay();
+    world_.After(delay, [=, this] { ReleaseBulk(link, towards); });
+  }
+  if (!lane->empty() && world_.random().Chance(200'000)) lane->AddOldestTo(frame);
+}
+
+void Links::ReleaseBulk(const LinkPtr& link, size_t towards) {
+  std::optional<BulkLane>& lane = link->ends[towards].bulk;
+  const LinkUser* sender = UserAt(link->ends[1 - towards]);
+  if (link->broken || sender == nullptr || !lane || lane->empty()) return;
+  if (sender->IsPaused())
+    return world_.After(kLookAgain, [=, this] { ReleaseBulk(link, towards); });
+  node::Frame frame = lane->EmptyFrame();
+  lane->AddOldestTo(frame);
+  Put(link, towards, Kind::kFrame, std::move(frame));
 }
 
 // Consensus is made for it.

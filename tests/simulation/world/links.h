@@ -5,7 +5,7 @@
 // A link is an ordered stream in each direction, like TCP: what is sent arrives in order, late, or
 // not at all once the link has broken. Each end learns of the break by itself, behind what still
 // arrives. A link belongs to two processes: a restarted one has new links.
-// Fragments (server/rpc/peer/multiplexer.h) are not modelled, so no message passes bulk data.
+// In some runs, other messages pass bulk data before it enters the stream (bulk_lane.h).
 //
 // Threading: one world, one thread.
 #pragma once
@@ -20,6 +20,7 @@
 
 #include "common/uuid.h"
 #include "server/node/core/effects.h"
+#include "tests/simulation/world/bulk_lane.h"
 #include "tests/simulation/world/network.h"
 
 namespace kvd::simulation {
@@ -73,7 +74,8 @@ class Links {
     uint64_t run = 0;
     NodeId peer;  // The other end, as this one calls it.
     std::deque<Item> arriving;
-    Duration stuck_since{};  // Behind a cut; zero: not stuck.
+    Duration stuck_since{};             // Behind a cut; zero: not stuck.
+    std::optional<BulkLane> bulk = {};  // Of what the other end sends here.
   };
 
   struct Link {
@@ -114,6 +116,8 @@ class Links {
   void Accept(const LinkPtr& link, Duration give_up_at);
 
   void DropSome(node::Frame& frame);
+  void DelayBulk(const LinkPtr& link, size_t towards, node::Frame& frame);
+  void ReleaseBulk(const LinkPtr& link, size_t towards);
   void Put(const LinkPtr& link, size_t towards, Kind kind, node::Frame frame);
   void Arrive(const LinkPtr& link, size_t at);
   void Hand(const LinkPtr& link, size_t at, const Item& item);

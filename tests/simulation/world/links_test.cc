@@ -160,6 +160,21 @@ TEST_F(LinksTest, SomebodyElseAtTheAddressIsNotWhomItDialled) {
   EXPECT_EQ(a_.refused, 0) << "somebody listens";
 }
 
+TEST_F(LinksTest, SmallRepliesPassBulkDataAndEverythingArrives) {
+  swarm_.bulk_bytes = 100;
+  RunFor(std::chrono::seconds(5));
+  std::vector<uint64_t> sent;
+  for (uint64_t id = 1; id <= 40; ++id) {
+    node::Frame frame = Numbered(id);
+    if (id % 2 == 1) frame.replies[0].result = node::Found{.value = std::string(1000, 'v')};
+    links_.Send(kA, NodeId{2}, std::move(frame));
+    sent.push_back(id);
+  }
+  RunFor(std::chrono::seconds(60));
+  EXPECT_THAT(b_.got, ::testing::UnorderedElementsAreArray(sent));
+  EXPECT_NE(b_.got, sent);
+}
+
 TEST_F(LinksTest, WithoutALinkForwardsAreNotSent) {
   node::Frame frame;
   frame.forwards.emplace_back().id = 9;

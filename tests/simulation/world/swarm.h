@@ -51,6 +51,7 @@ struct Swarm {
   bool one_way_cuts = false;
   Plague link_breaks = {};
   uint64_t max_queued_bytes = 4U << 20U;
+  uint64_t bulk_bytes = 0;  // Other messages may pass one with more data. Zero: none passes.
   Duration link_timeout = std::chrono::seconds(13);
 
   // The machines.
