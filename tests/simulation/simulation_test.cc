@@ -97,6 +97,13 @@ TEST(SimulationTest, WhatANodeLedBeforeItHungGoesOn) {
   }
 }
 
+TEST(SimulationTest, ADistantNodeWhoseClockDriftedInAnOutageIsNotTakenForSlow) {
+  const SweepOptions options{.from = 81, .to = 81};
+  for (const SeedFailure& failure : Sweep(options).failures) {
+    ADD_FAILURE() << Line(failure, options);
+  }
+}
+
 TEST(SimulationTest, ASeedDecidesEverything) {
   const RunReport report = simulation::Run({.seed = 3});
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);

@@ -10,6 +10,9 @@ namespace {
 // A heartbeat has waited in a queue if its round trip exceeds the shortest one by this much.
 constexpr Duration kQueuedFrom = std::chrono::milliseconds(3);
 
+// While a peer holds a timestamp for this long, its clock hardly drifts from ours.
+constexpr Duration kTrustedHold = std::chrono::milliseconds(100);
+
 // After one or two such windows, a longer route counts as the normal one.
 constexpr Duration kRoundTripWindow = std::chrono::minutes(10);
 
@@ -60,7 +63,10 @@ void LinkMeter::NoteRoundTrip(Link& link, const Heartbeat& heartbeat) const {
   if (!age || !heartbeat.seen_ago) return;
   const Duration round_trip = std::max(*age - *heartbeat.seen_ago, Duration::zero());
   link.usual_round_trip = (7 * link.usual_round_trip.value_or(round_trip) + round_trip) / 8;
-  link.shortest = std::min(link.shortest, round_trip);
+  // The peer's clock may run faster than ours. A timestamp that it has held through an outage then
+  // gives too short a round trip, and the distance would count as slowness for a whole window.
+  const Duration clock_error = std::max(*heartbeat.seen_ago - kTrustedHold, Duration::zero()) / 4;
+  link.shortest = std::min(link.shortest, round_trip + clock_error);
   ++link.round_trips;
   if (round_trip - link.base() >= kQueuedFrom) ++link.queued_round_trips;
 }
