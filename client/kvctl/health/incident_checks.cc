@@ -88,7 +88,9 @@ void CheckSnapshotLimit(const Survey& /*survey*/, const client::NodeStatus& node
 Finding LargePacketsLost(const std::string& from, const std::string& to) {
   return {.what = fmt::format("large packets do not pass between {} and {}", from, to),
           .meaning = "large writes time out, unless a firewall only stops new connections",
-          .next = fmt::format("set one MTU on all hosts and switches between {} and {}", from, to)};
+          .next = fmt::format("set one MTU on all hosts and switches between {} and {}, or if they "
+                              "have one, let each open new connections to the other",
+                              from, to)};
 }
 
 Finding PathBlocked(const std::string& from, const std::string& to) {
