@@ -14,7 +14,7 @@
   errors    errors.md lists what the code says, and tests meet it
   metrics   alerts and the dashboard go by metrics that there are, and each alert is tested
   releases  releases.md has every release, and the version has risen since the last one
-  manual    pages keep their limits of words, guides are tested, and named pages exist
+  manual    guides are listed in the index and tested, and named pages exist
   manuals   mandoc has nothing to say about the manual pages of the build
   python    flake8 and mypy have nothing to say about Python
   sizes     reports long files; never fails

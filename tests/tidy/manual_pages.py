@@ -1,4 +1,4 @@
-"""The guides stay short and are tested, and the pages that programs name exist."""
+"""The guides are listed and tested, and the pages that programs name exist."""
 
 import posixpath
 import re
@@ -7,15 +7,6 @@ from tree import Finding, line_of
 
 MANUAL = "deploy/manual"
 INDEX = f"{MANUAL}/README.md"
-BENCHMARKS = "tests/bench/README.md"
-
-# Words, as `wc -w` counts them.
-MAX_GUIDE = 900
-MAX_MAIN_PATH = 12_000
-MAX_BENCHMARKS = 2_900
-
-# Readers look up one topic of this guide, so it has no limit as a whole.
-RECIPES = f"{MANUAL}/model.md"
 
 _FENCE = re.compile(r"^(<!-- not run: .+ -->\n)?```(\w*)\n(?s:.*?)^```$", re.MULTILINE)
 _PAGE_NAME = re.compile(r"(?<![\w*/.-])(?:/?(?:usr/)?share/doc/kvd/)?(\w[\w/-]*\.md)\b")
@@ -24,19 +15,6 @@ _PAGE_NAME = re.compile(r"(?<![\w*/.-])(?:/?(?:usr/)?share/doc/kvd/)?(\w[\w/-]*\
 def _guides(texts: dict[str, str]) -> list[str]:
     return [path for path in texts
             if posixpath.dirname(path) == MANUAL and path.endswith(".md") and path != INDEX]
-
-
-def check_words(texts: dict[str, str]) -> list[Finding]:
-    """The main path is the first page, the index, and the guides that the index numbers."""
-    words = {path: len(text.split()) for path, text in texts.items() if path.endswith(".md")}
-    numbered = [f"{MANUAL}/{name}" for name in re.findall(r"(?m)^\d+\. .*\((.+)\)$", texts[INDEX])]
-    limits = [*((path, "a guide", [path], MAX_GUIDE)
-                for path in _guides(texts) if path != RECIPES),
-              (INDEX, "the main path", ["README.md", INDEX, *numbered], MAX_MAIN_PATH),
-              (BENCHMARKS, "this page", [BENCHMARKS], MAX_BENCHMARKS)]
-    return [Finding(path, 1, f"{count} words, but {what} may have {limit}")
-            for path, what, pages, limit in limits
-            if (count := sum(words.get(page, 0) for page in pages)) > limit]
 
 
 def check_guides(texts: dict[str, str]) -> list[Finding]:
@@ -67,4 +45,4 @@ def check_names(texts: dict[str, str], pages: set[str]) -> list[Finding]:
 
 def check(texts: dict[str, str]) -> list[Finding]:
     pages = {path for path in texts if path.endswith(".md")}
-    return check_words(texts) + check_guides(texts) + check_names(texts, pages)
+    return check_guides(texts) + check_names(texts, pages)

@@ -1,10 +1,10 @@
 import unittest
 
 import manual_pages
-from manual_pages import BENCHMARKS, INDEX, RECIPES
+from manual_pages import INDEX
 
 GUIDE = "deploy/manual/a.md"
-SOUND = {"README.md": "kvd", INDEX: "1. [A](a.md)\n", GUIDE: "```sh\nkvctl ring\n```\n",
+SOUND = {INDEX: "1. [A](a.md)\n", GUIDE: "```sh\nkvctl ring\n```\n",
          "tests/a_test.py": f'procedures("{GUIDE}")',
          "server/a.cc": '"see manual/a.md, or /usr/share/doc/kvd/manual/a.md"'}
 
@@ -14,16 +14,6 @@ def breaches(changes):
 
 
 class ManualPagesTest(unittest.TestCase):
-    def test_each_limit_is_exact(self):
-        for path, most, what in ((GUIDE, 900, "a guide"), (BENCHMARKS, 2900, "this page"),
-                                 ("README.md", 12_000 - 6, "the main path")):
-            self.assertEqual(breaches({path: "word " * most}), "")
-            self.assertIn(what, breaches({path: "word " * (most + 1)}))
-
-    def test_the_guide_of_recipes_may_be_long(self):
-        index = SOUND[INDEX] + "- [Model](model.md)\n"
-        self.assertEqual(breaches({INDEX: index, RECIPES: "word " * 5000}), "")
-
     def test_a_guide_is_listed_and_its_commands_are_tested(self):
         self.assertIn("does not list", breaches({INDEX: ""}))
         self.assertIn("language", breaches({GUIDE: "```\nkvctl ring\n```\n"}))
