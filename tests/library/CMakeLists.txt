@@ -2,11 +2,11 @@ if(TARGET kvd_library)
   kvd_python_test(library library_test.py ARGS ${PROJECT_BINARY_DIR} PROPERTIES LABELS ci)
 endif()
 
-# The recipes of the guide. They are extracted before the build, so that the linters find them too.
+# The C++ recipes. They are extracted before the build, so that the linters find them too.
 include(${CMAKE_CURRENT_SOURCE_DIR}/extract_cpp.cmake)
-set(guide ${PROJECT_SOURCE_DIR}/client/guide.md)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${guide})
-kvd_extract_cpp(${guide} ${CMAKE_CURRENT_BINARY_DIR}/guide_recipes.inc)
+set(page ${PROJECT_SOURCE_DIR}/client/README.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+kvd_extract_cpp(${page} "## Recipes" ${CMAKE_CURRENT_BINARY_DIR}/guide_recipes.inc)
 add_executable(guide_recipes guide_recipes.cc)
 target_include_directories(guide_recipes PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(guide_recipes PRIVATE kvd::client kvd::common kvd_options)

@@ -1,6 +1,12 @@
-# kvd_extract_cpp(<page> <output>): writes the page's blocks of C++ into one file, if they changed.
-function(kvd_extract_cpp page output)
+# kvd_extract_cpp(<page> <heading> <output>): writes the blocks of C++ that follow the heading in
+# the page into one file, if they changed.
+function(kvd_extract_cpp page heading output)
   file(READ ${page} rest)
+  string(FIND "${rest}" "\n${heading}\n" start)
+  if(start EQUAL -1)
+    message(FATAL_ERROR "${page} has no heading \"${heading}\"")
+  endif()
+  string(SUBSTRING "${rest}" ${start} -1 rest)
   set(code "")
   while(rest MATCHES "\n```cpp\n(.*)")
     set(rest "${CMAKE_MATCH_1}")

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""The recipes of client/guide.md do what the page says, on a node of their own:
+"""The C++ recipes of client/README.md and the commands of client/guide.md do what those pages say,
+on a node of their own:
 
   tests/library/guide_test.py KVD KVCTL GUIDE_RECIPES
 
-GUIDE_RECIPES is the program that the build makes of the page's C++ and guide_recipes.cc.
+GUIDE_RECIPES is the program that the build makes of the recipes and guide_recipes.cc. The guide's
+Python examples are run by client/python/tests/test_guide.py.
 """
 
 import os

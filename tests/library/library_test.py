@@ -27,7 +27,8 @@ nodes:
 
 
 def blocks(language: str) -> list[str]:
-    page = (CHECKOUT / "client/README.md").read_text()
+    """The page's blocks before its recipes, which guide_test.py runs."""
+    page, _ = (CHECKOUT / "client/README.md").read_text().split("\n## Recipes\n")
     return re.findall(rf"^```{language}\n(.*?)^```", page, re.DOTALL | re.MULTILINE)
 
 
