@@ -9,10 +9,10 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
 from pathlib import Path
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
-HOSTS = (1, 2, 3, 4, 5, 12, 13)
 FOLDERS = ("run", "etc/kvd", "etc/default", "var/lib/kvd", "var/lib/kvd-backup", "backup",
            "restore")
 
@@ -30,8 +30,8 @@ class Rack:
         self.home = folder / "operator"
         # Addresses that are nobody else's, so that the ports are those of the manual.
         self._network = f"127.{os.getpid() // 250 % 250 + 1}.{os.getpid() % 250 + 1}."
-        for machine in (self.home, *map(self.host, HOSTS)):
-            self._install(machine)
+        self._make_folders(self.home)
+        (self.home / "installed").touch()  # Only the hosts begin without the package.
         self.write("etc/default/kvd-backup", (DEPLOY / "systemd/kvd-backup.default").read_text())
         for name in ("kvd-backup", "kvd-backup-frequent"):
             (folder / name).write_text(self._localized(_service_as_script(name)))
@@ -43,6 +43,15 @@ class Rack:
 
     def host(self, number: int) -> Path:
         return self._folder / f"{self._network}{number}"
+
+    def add_host(self, number: int) -> None:
+        """Gives the address to a new machine, on which kvd is not installed yet."""
+        machine = Path(tempfile.mkdtemp(prefix=f"machine-{number}-", dir=self._folder))
+        self._make_folders(machine)
+        self.host(number).symlink_to(machine)
+
+    def change_address(self, old: int, new: int) -> None:
+        self.host(old).rename(self.host(new))
 
     def write(self, path: str, text: str) -> None:
         """On the operator's machine."""
@@ -72,20 +81,20 @@ class Rack:
         self.type(f"ssh root@10.0.0.{host} flock /var/lib/kvd/{node}/LOCK rm run/{node}")
 
     def lose(self, *hosts: int) -> None:
-        """Each is replaced by a new one, which has only the package."""
+        """Kills their nodes, and frees their addresses."""
         for host in hosts:
             for file in (self.host(host) / "run").iterdir():
                 os.kill(int(file.read_text()), signal.SIGKILL)
                 self.await_end(host, file.name)
-            shutil.rmtree(self.host(host))
-            self._install(self.host(host))
+            shutil.rmtree(self.host(host).resolve())
+            self.host(host).unlink()
 
     def end(self) -> None:
-        for file in self._folder.glob("*/run/*"):
+        for file in (*self.home.glob("run/*"), *self._folder.glob("machine-*/run/*")):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(file.read_text()), signal.SIGKILL)
 
-    def _install(self, machine: Path) -> None:
+    def _make_folders(self, machine: Path) -> None:
         for name in FOLDERS:
             (machine / name).mkdir(parents=True)
         shutil.copy(DEPLOY / "systemd/kvd.default", machine / "etc/default/kvd")
@@ -97,4 +106,4 @@ class Rack:
 
     def _logs(self) -> str:
         return "".join(f"== {log}\n{log.read_text()[-1500:]}"
-                       for log in self._folder.glob("*/*.log"))
+                       for log in (*self.home.glob("*.log"), *self._folder.glob("machine-*/*.log")))
