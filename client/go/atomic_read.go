@@ -7,7 +7,7 @@ import (
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
-// The limits of one atomic read. proto/README.md has the rules, under "Reading many keys".
+// The limits of one atomic read. tests/clients/rules.md has the rules, under "Reading many keys".
 const (
 	mostReadKeys     = 16_384
 	mostReadKeyBytes = 4 << 20 // Of all keys together, so that the request fits into a message.

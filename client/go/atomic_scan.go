@@ -34,8 +34,8 @@ const (
 
 var errExceedsReadAhead = errors.New("the scan is too long for a snapshot that is not replicated")
 
-// An atomicScan reads a range so that all its pages show one state. proto/README.md has the rules,
-// under "Scanning".
+// An atomicScan reads a range so that all its pages show one state. tests/clients/rules.md has the
+// rules, under "Scanning".
 type atomicScan struct {
 	client    *Client
 	request   *pb.ScanRequest // For the next page.

@@ -16,8 +16,8 @@ const surveyTimeout = 1500 * time.Millisecond
 
 var uuidPattern = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// A clusterGuard decides which connections of a client lead to its cluster. proto/README.md has the
-// rules, under "Keeping to one cluster".
+// A clusterGuard decides which connections of a client lead to its cluster. tests/clients/rules.md
+// has the rules, under "Keeping to one cluster".
 type clusterGuard struct {
 	endpoints  map[string]bool
 	isPinned   bool

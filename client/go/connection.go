@@ -168,7 +168,7 @@ func (c *connection) open(nodes *nodes) error {
 }
 
 // checkLevel refuses a node that may silently ignore options that it does not know.
-// proto/README.md has the rule, under "Refusing an old node".
+// tests/clients/rules.md has the rule, under "Refusing an old node".
 func (c *connection) checkLevel() error {
 	if c.pong.FeatureLevel >= lowestLevel {
 		return nil

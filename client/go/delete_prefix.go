@@ -11,7 +11,7 @@ import (
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
-// proto/README.md has the rules, under "Deleting a prefix".
+// tests/clients/rules.md has the rules, under "Deleting a prefix".
 const (
 	mostDeletionConflicts = 3
 	mostDeletionPasses    = 3

@@ -89,7 +89,7 @@ func (c *Client) Events(ctx context.Context, log string,
 }
 
 // A logReader reads the pages of an event log, and hands their events to the program's loop.
-// proto/README.md has the rules, under "Event logs".
+// tests/clients/rules.md has the rules, under "Event logs".
 type logReader struct {
 	client   *Client
 	ctx      context.Context

@@ -24,7 +24,7 @@ func (c *Client) Follow(ctx context.Context, log string,
 }
 
 // A follower takes new events from a watch of the log's counter, and reads those that the watch
-// leaves out. proto/README.md has the rules, under "Event logs".
+// leaves out. tests/clients/rules.md has the rules, under "Event logs".
 type follower struct {
 	logReader
 	counter    uint64 // The last counter that the watch has reported. It may trail the position.

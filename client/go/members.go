@@ -7,8 +7,8 @@ import (
 
 const askForMembersEvery = 2 * time.Second
 
-// keepLearning asks for the members through this pool until stop is called. proto/README.md has
-// the rule, under "Endpoints".
+// keepLearning asks for the members through this pool until stop is called. tests/clients/rules.md
+// has the rule, under "Endpoints".
 func (p *pool) keepLearning() (stop func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,7 +10,7 @@ const (
 
 // A mirrorHold hides the moment after an outage in which the keys of live sessions have expired
 // and are not back yet. It applies updates to a table, and keeps the table frozen while such a key
-// is missing. proto/README.md has the rules, under "The mirror".
+// is missing. tests/clients/rules.md has the rules, under "The mirror".
 //
 // It reads no clock. All durations in its fields and arguments are values of uptime.
 type mirrorHold struct {

@@ -42,8 +42,8 @@ type nodes struct {
 	failure      atomic.Pointer[error]  // Why the last connection could not be opened.
 	warning      sync.Once
 
-	// When each avoided node has failed, by its name. proto/README.md has the rule, under "Avoiding
-	// a node".
+	// When each avoided node has failed, by its name. tests/clients/rules.md has the rule, under
+	// "Avoiding a node".
 	avoided sync.Map
 
 	mu      sync.Mutex

@@ -3,7 +3,7 @@ package kvd
 const leastMergedBytes = 4 << 20
 
 // An openUpdate holds the events of an update until its last response has come. The rules are in
-// proto/README.md, under "Watching".
+// tests/clients/rules.md, under "Watching".
 type openUpdate struct {
 	events      []Event
 	bytes       int // The size of the keys and values of the events.

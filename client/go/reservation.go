@@ -51,7 +51,7 @@ func (h *hotKeys) hasAny(keys []string, now time.Time) bool {
 }
 
 // A reservation decides which reads of one call of Transact wait for a turn at their keys and
-// ranges. proto/README.md has the rules, under "Reservations".
+// ranges. tests/clients/rules.md has the rules, under "Reservations".
 type reservation struct {
 	client     *Client
 	token      []byte // The call's place in the queues, through all runs.

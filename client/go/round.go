@@ -12,8 +12,8 @@ import (
 
 // A round is the unit of work of a call with many keys. Its operations have one deadline, and their
 // first attempts share one message and one wait for each node. Only an operation whose first
-// attempt fails gets a goroutine, in which it goes on like a single call. proto/README.md has the
-// rules, under "Calls with many keys".
+// attempt fails gets a goroutine, in which it goes on like a single call. tests/clients/rules.md
+// has the rules, under "Calls with many keys".
 type round struct {
 	client  *Client
 	members []roundMember

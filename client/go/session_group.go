@@ -15,7 +15,7 @@ import (
 const never = math.MaxInt64
 
 // A sessionGroup is the keys of a session in one partition. One batch renews them all.
-// proto/README.md has the rules, under "Sessions".
+// tests/clients/rules.md has the rules, under "Sessions".
 type sessionGroup struct {
 	session *Session
 	dueAt   atomic.Int64  // The uptime of the next renewal.

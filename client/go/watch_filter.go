@@ -13,7 +13,7 @@ const (
 )
 
 // A watchFilter makes sure that a watch reports every deletion, and a strict one every change, or
-// else fails. The rules are in proto/README.md, under "Watching".
+// else fails. The rules are in tests/clients/rules.md, under "Watching".
 type watchFilter struct {
 	strict, restarts bool
 	hasCaughtUp      bool

@@ -27,8 +27,8 @@ const (
 	congested
 )
 
-// A sendWindow limits the bytes of the large writes that one node has not answered. proto/README.md
-// states the rule.
+// A sendWindow limits the bytes of the large writes that one node has not answered.
+// tests/clients/rules.md states the rule.
 type sendWindow struct {
 	delay atomic.Int64 // The Duration by which the admitted writes may delay an answer.
 

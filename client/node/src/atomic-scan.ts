@@ -1,5 +1,5 @@
 // Reads a range that exceeds one atomic page, so that all its pages show one state.
-// proto/README.md has the rules, under "Scanning".
+// tests/clients/rules.md has the rules, under "Scanning".
 
 import { now } from "./budget";
 import { RefusedError } from "./errors";

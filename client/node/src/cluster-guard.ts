@@ -1,5 +1,5 @@
-// Decides which connections a client may use. proto/README.md has the rules, under "Keeping to one
-// cluster" and "Refusing an old node".
+// Decides which connections a client may use. tests/clients/rules.md has the rules, under
+// "Keeping to one cluster" and "Refusing an old node".
 
 import { Budget } from "./budget";
 import { Connection, NodeState } from "./connection";

@@ -79,7 +79,7 @@ function checkHost(host: string, call: grpc.ClientUnaryCall): Error | undefined 
 /** What all connections to one node share. */
 export class NodeState {
   readonly window = new SendWindow();
-  /** 0 unless the node is avoided. proto/README.md has the rule, under "Avoiding a node". */
+  /** 0 unless the node is avoided. tests/clients/rules.md has the rule, under "Avoiding a node". */
   failedAt = 0;
 }
 

@@ -1,4 +1,4 @@
-// Deletes the keys of a prefix. proto/README.md has the rules, under "Deleting a prefix".
+// Deletes the keys of a prefix. tests/clients/rules.md has the rules, under "Deleting a prefix".
 
 import { between, now } from "./budget";
 import type { Engine } from "./engine";

@@ -1,4 +1,4 @@
-// Follows an event log for ever. proto/README.md has the rules, under "Event logs".
+// Follows an event log for ever. tests/clients/rules.md has the rules, under "Event logs".
 
 import { type Budget, now } from "./budget";
 import type { Engine } from "./engine";

@@ -1,5 +1,5 @@
-// Calls that put, delete or get each key by itself, in rounds. proto/README.md has the rules, under
-// "Calls with many keys".
+// Calls that put, delete or get each key by itself, in rounds. tests/clients/rules.md has the
+// rules, under "Calls with many keys".
 
 import type { Engine } from "./engine";
 import { OutcomeUnknownError, quote } from "./errors";

@@ -150,8 +150,8 @@ export class Nodes {
   }
 
   /**
-   * Asks for the members until the returned function is called. proto/README.md has the rule, under
-   * "Endpoints". The pauses do not keep the process alive.
+   * Asks for the members until the returned function is called. tests/clients/rules.md has the
+   * rule, under "Endpoints". The pauses do not keep the process alive.
    */
   keepLearning(): () => void {
     this.#learners++;

@@ -1,5 +1,5 @@
 // Holds the events of an update until its last response has come.
-// The rules are in proto/README.md, under "Watching".
+// The rules are in tests/clients/rules.md, under "Watching".
 
 import { nameOf } from "./input";
 import type { WatchEvent } from "./watch";

@@ -1,6 +1,6 @@
 // Holds back the updates of a mirror while keys that have expired during an outage are missing, so
 // that their sessions have time to put them again. It does no I/O and has no timer. The rules are
-// in proto/README.md, under "The mirror".
+// in tests/clients/rules.md, under "The mirror".
 
 import { nameOf } from "./input";
 import type { Entry } from "./types";

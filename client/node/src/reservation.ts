@@ -1,5 +1,5 @@
 // Decides which reads and scans of a transaction function reserve their keys and ranges.
-// proto/README.md has the rules, under "Reservations".
+// tests/clients/rules.md has the rules, under "Reservations".
 
 import { type Budget, now } from "./budget";
 import type { Engine } from "./engine";

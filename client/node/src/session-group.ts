@@ -1,5 +1,5 @@
 // The keys of a session in one partition. Their writes take turns, and one batch renews them all.
-// proto/README.md has the rules, under "Sessions".
+// tests/clients/rules.md has the rules, under "Sessions".
 
 import type { Budget } from "./budget";
 import type { Engine } from "./engine";

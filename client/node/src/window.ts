@@ -1,5 +1,5 @@
-// Limits the bytes of the large writes that one node has not answered. proto/README.md states the
-// rule. Does no I/O, and the caller passes the time.
+// Limits the bytes of the large writes that one node has not answered. tests/clients/rules.md
+// states the rule. Does no I/O, and the caller passes the time.
 
 /** Up to this size, a write neither counts nor waits. */
 export const SMALL_WRITE_BYTES = 8 << 10;

@@ -1,4 +1,7 @@
-"""Reads a range so that all its pages show one state. proto/README.md has the rules: "Scanning"."""
+"""Reads a range so that all its pages show one state.
+
+tests/clients/rules.md has the rules, under "Scanning".
+"""
 
 import math
 from collections import deque

@@ -1,6 +1,6 @@
 """Decides which connections a client may use. Thread-safe.
 
-proto/README.md has the rules, under "Keeping to one cluster" and "Refusing an old node".
+tests/clients/rules.md has the rules, under "Keeping to one cluster" and "Refusing an old node".
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """Asks for the members while a watch or a lock needs them. Thread-safe.
 
-proto/README.md has the rule, under "Endpoints".
+tests/clients/rules.md has the rule, under "Endpoints".
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""Reads and trims event logs. proto/README.md has the rules, under "Event logs"."""
+"""Reads and trims event logs. tests/clients/rules.md has the rules, under "Event logs"."""
 
 import itertools
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Reads named keys at one moment. proto/README.md has the rules: "Reading many keys"."""
+"""Reads named keys at one moment. tests/clients/rules.md has the rules: "Reading many keys"."""
 
 import copy
 from collections.abc import Iterator

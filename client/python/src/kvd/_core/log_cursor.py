@@ -1,6 +1,6 @@
 """The position of a follower in an event log. Decides what to deliver, and does no I/O.
 
-The rules are in proto/README.md, under "Event logs".
+The rules are in tests/clients/rules.md, under "Event logs".
 """
 
 from collections.abc import Iterator

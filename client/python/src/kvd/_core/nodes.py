@@ -105,7 +105,8 @@ class Nodes:
         self._windows: dict[str, SendWindow] = {}
         self._retired: set[Connection] = set()
         self._failed_at: dict[str, float] = {}
-        self._avoided: dict[str, float] = {}  # proto/README.md has the rule: "Avoiding a node".
+        # tests/clients/rules.md has the rule, under "Avoiding a node".
+        self._avoided: dict[str, float] = {}
         self._silent_greetings: dict[str, int] = {}
         self._learned_at = -math.inf
         self._looked_at = -math.inf

@@ -1,6 +1,6 @@
 """Holds the events of an update until its last response has come.
 
-The rules are in proto/README.md, under "Watching".
+The rules are in tests/clients/rules.md, under "Watching".
 """
 
 from ..results import Event

@@ -1,6 +1,6 @@
 """Holds a mirror's updates back while sessions put their keys again after an outage. Does no I/O.
 
-The rules are in proto/README.md, under "The mirror".
+The rules are in tests/clients/rules.md, under "The mirror".
 """
 
 import math

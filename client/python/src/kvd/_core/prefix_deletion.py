@@ -1,4 +1,4 @@
-"""Deletes the keys of a prefix. proto/README.md has the rules: "Deleting a prefix"."""
+"""Deletes the keys of a prefix. tests/clients/rules.md has the rules: "Deleting a prefix"."""
 
 import itertools
 import re

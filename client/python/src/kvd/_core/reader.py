@@ -1,6 +1,6 @@
 """The reads of one call of `transact`, through all its runs. They reserve hot keys and ranges.
 
-The rules are in proto/README.md, under "Reservations".
+The rules are in tests/clients/rules.md, under "Reservations".
 """
 
 import contextlib

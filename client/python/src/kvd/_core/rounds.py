@@ -1,6 +1,6 @@
 """Runs up to 1000 independent operations with one deadline, and one message for each node.
 
-proto/README.md has the rules, under "Calls with many keys".
+tests/clients/rules.md has the rules, under "Calls with many keys".
 """
 
 from collections import defaultdict

@@ -1,6 +1,6 @@
 """Makes sure that a watch reports every deletion, and a strict one every change, or else fails.
 
-The rules are in proto/README.md, under "Watching".
+The rules are in tests/clients/rules.md, under "Watching".
 """
 
 from collections import defaultdict

@@ -1,6 +1,6 @@
 """Limits the bytes of the large writes that one node has not answered. Thread-safe.
 
-proto/README.md states the rule. The caller passes the time.
+tests/clients/rules.md states the rule. The caller passes the time.
 """
 
 import math
