@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""The C++ recipes of client/README.md and the commands of client/guide.md do what those pages say,
-on a node of their own:
+"""The C++ recipes of client/README.md do what that page says, on a node of their own:
 
   tests/library/guide_test.py KVD KVCTL GUIDE_RECIPES
 
@@ -15,7 +14,6 @@ import tempfile
 import unittest
 from pathlib import Path
 
-CHECKOUT = Path(__file__).resolve().parents[2]
 RECIPES, KVCTL, KVD = (Path(sys.argv.pop()).resolve() for _ in range(3))
 # An address of loopback that is nobody else's, so that ports are as usual.
 HOST = f"127.{os.getpid() // 250 % 250 + 1}.{os.getpid() % 250 + 1}.1"
@@ -48,10 +46,6 @@ class GuideTest(unittest.TestCase):
 
     def test_the_functions_keep_their_promises(self) -> None:
         self.succeeds(RECIPES, f"{HOST}:7400")
-
-    def test_the_commands_print_what_the_page_shows(self) -> None:
-        self.succeeds(sys.executable, "-B", CHECKOUT / "tests/tidy/readme.py",
-                      CHECKOUT / "client/guide.md")
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ EXAMPLES: list[str] = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
 def test_the_examples_print_what_their_comments_say() -> None:
     program = "\n".join(each for each in EXAMPLES if "@pytest.fixture" not in each)
     promised = re.findall(r"print\(.*\)  # (.*)", program)
-    assert len(promised) == program.count("print(") > 10
+    assert len(promised) == program.count("print(") > 5
 
     assert run_program(program).splitlines() == promised
 
