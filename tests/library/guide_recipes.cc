@@ -1,4 +1,4 @@
-// Runs the C++ recipes of client/guide.md against the node at argv[1]. guide_test.py starts it.
+// Runs the C++ recipes of client/README.md against the node at argv[1]. guide_test.py starts it.
 #include <atomic>
 #include <cstdlib>
 #include <future>
@@ -14,7 +14,7 @@ namespace {
 
 void Expect(bool holds, std::string_view rule) {
   if (holds) return;
-  std::cerr << "client/guide.md: not true: " << rule << "\n";
+  std::cerr << "client/README.md: not true: " << rule << "\n";
   std::_Exit(1);
 }
 
