@@ -57,6 +57,9 @@ void FakeKvd::RefuseNext(int times, Refusal refusal) {
   services_->Script([&](Services& services) {
     services.scripted_ = ToStatus(refusal);
     services.script_left_ = times;
+    // A client may ask for the ring at any time, which must not use up a refusal meant for a write.
+    services.script_spares_ring_ = times > 0 && (refusal.reason == Reason::kDiskFull ||
+                                                 refusal.reason == Reason::kValueTooLarge);
   });
 }
 

@@ -78,7 +78,7 @@ grpc::Status FakeKvd::Services::GetStatus(grpc::ServerContext* /*context*/,
 grpc::Status FakeKvd::Services::GetRing(grpc::ServerContext* context,
                                         const v1::GetRingRequest* /*request*/,
                                         v1::GetRingResponse* response) {
-  if (auto scripted = Scripted(context)) return *scripted;
+  if (auto scripted = Scripted(context, /*is_ring=*/true)) return *scripted;
   if (options_.denies_ring) return {grpc::StatusCode::PERMISSION_DENIED, "the ring is denied"};
   const std::lock_guard lock(mu_);
   response->set_cluster(options_.cluster);

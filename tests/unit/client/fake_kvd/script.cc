@@ -8,11 +8,12 @@
 
 namespace kvd::client {
 
-std::optional<grpc::Status> FakeKvd::Services::Scripted(grpc::ServerContext* context) {
+std::optional<grpc::Status> FakeKvd::Services::Scripted(grpc::ServerContext* context,
+                                                        bool is_ring) {
   {
     const std::lock_guard lock(mu_);
     ++calls_;
-    if (scripted_ && script_left_ != 0) {
+    if (scripted_ && script_left_ != 0 && !(is_ring && script_spares_ring_)) {
       --script_left_;  // Below zero: for ever.
       return scripted_;
     }

@@ -103,6 +103,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   std::function<void(const v1::ScanRequest&)> after_page_;
 
   int script_left_ = 0;
+  bool script_spares_ring_ = false;
   int hangs_left_ = 0;
   int lost_answers_ = 0;
   uint64_t floor_ = 0;
@@ -127,7 +128,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   grpc::Status WriteOnce(grpc::ServerContext* context, const Request& request,
                          const std::string& key, Response* response, Apply apply);
 
-  std::optional<grpc::Status> Scripted(grpc::ServerContext* context);
+  std::optional<grpc::Status> Scripted(grpc::ServerContext* context, bool is_ring = false);
 
   // Until the client gives up, the server is stopped, or it resumes.
   std::optional<grpc::Status> Wait(grpc::ServerContext* context);
