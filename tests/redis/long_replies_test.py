@@ -4,13 +4,21 @@
 import os
 import socket
 
-from harness import Client, encode
+from harness import Client, RespCluster, encode
 from harness.fixtures import MIB, ClusterCase, main
+
+
+class PatientCluster(RespCluster):
+    """A busy machine needs longer than the default timeout to read 70 MiB."""
+
+    def _own_sections(self) -> list[str]:
+        return [section.replace("timeouts: {", "timeouts: { request: 20s,")
+                for section in super()._own_sections()]
 
 
 class LongRepliesTest(ClusterCase):
     NODES = ("n1", "n2", "n3")
-    SETTINGS = "timeouts: { request: 20s }\n"  # A busy machine needs seconds to read 70 MiB.
+    CLUSTER = PatientCluster
 
     def setUp(self) -> None:
         self.client = self.connect()
