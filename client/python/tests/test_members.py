@@ -26,6 +26,19 @@ def test_asking_ends_with_the_last_lock_and_with_a_dropped_watch(
     eventually(lambda: not of_calls._is_running and not of_watches._is_running)
 
 
+def test_a_watch_goes_on_asking_between_its_calls_until_it_is_closed(
+    client: kvd.Client, key: str
+) -> None:
+    """A node that leaves ends the call first, and can name its successors for a while longer."""
+    users = client._caller.watch_discovery._users
+    client.put(key, "v")
+    with client.watch(key) as watch:
+        next(iter(watch))
+        watch._session.hang_up()
+        assert users
+    assert not users
+
+
 def test_an_older_ring_of_the_same_cluster_is_ignored(client: kvd.Client) -> None:
     members = Members(client._caller.settings)
 

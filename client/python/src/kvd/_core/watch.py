@@ -159,7 +159,7 @@ class Session:
             else:
                 await self._connect(until)
         if self.closed.is_set:
-            self.hang_up()  # `close` may have come while the call began.
+            self.close()  # The first `close` may have come while the call began.
         return None
 
     def may_pass(self, error: Error) -> bool:
@@ -172,7 +172,6 @@ class Session:
         except IndexError:
             return
         self.down_since = min(self.down_since, call.late_since, now())
-        self._caller.watch_discovery.discard(call)
         call.stream.cancel()
         call.nodes.release(call.connection, is_broken=is_broken)
 
@@ -186,6 +185,7 @@ class Session:
 
     def close(self) -> None:
         self.closed.set()
+        self._caller.watch_discovery.discard(self)
         self.hang_up()
 
     def _end_outage(self) -> None:
@@ -242,7 +242,7 @@ class Session:
             has_values = not self._request.omit_values
             call = _Call(ticket, nodes, connection, stream, has_values, self._merges)
             self._calls.append(call)
-            return self._caller.watch_discovery.add(call)
+            return self._caller.watch_discovery.add(self)
         self._on_failure(error, connection.address, silence=0)
 
     async def _read(self, call: _Call, until: float) -> Update | None:
