@@ -66,7 +66,8 @@ class RollingTest(unittest.TestCase):
             await_that(f"{node} is in maintenance", lambda: self.in_maintenance() == [node])
             if not restarted:
                 restarted.append(node)
-                return self.restart(node)
+                self.restart(node)
+                return None
             self.assertIn("under way", self.kvctl("rolling", "--", "true", code=HELD))
             return 42
 
@@ -87,6 +88,7 @@ class RollingTest(unittest.TestCase):
                                "echo running; exec sleep 999"], text=True, start_new_session=True,
                               preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            assert process.stdout and process.stderr
             self.assertEqual(process.stdout.readline(), "running\n")
             os.killpg(process.pid, signal.SIGINT)
             self.assertIn("Done: none. Left: n", process.stderr.read())
