@@ -235,9 +235,9 @@ Result<> RollingRun::AwaitReturn(const RollingProgress::Returning& returning) {
 
 // It covers the command and the wait for the node's return.
 Duration RollingRun::MaintenanceTime() const {
-  constexpr Duration kLongest = std::chrono::hours(24 * 30);
+  constexpr Duration kLongestRollingWait = std::chrono::hours(24 * 30);
   constexpr Duration kShortest = std::chrono::minutes(10);
-  return std::max(2 * std::min(request_.node_timeout, kLongest / 2), kShortest);
+  return std::max(2 * std::min(request_.node_timeout, kLongestRollingWait / 2), kShortest);
 }
 
 Result<> RollingRun::BeginMaintenance(const std::string& node) {
