@@ -24,6 +24,10 @@ function(kvd_proto target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC ${KVD_GENERATED})
   target_link_libraries(${target} PUBLIC gRPC::grpc++ protobuf::libprotobuf)
+  # With this macro, protobuf's headers add members to map fields that the installed library lacks.
+  if(KVD_SANITIZE MATCHES thread)
+    target_compile_options(${target} PUBLIC -U__SANITIZE_THREAD__)
+  endif()
 endfunction()
 
 set(public google/rpc/status.proto google/rpc/error_details.proto
