@@ -131,29 +131,33 @@ def go_through(lab: Lab, fault: Fault) -> set[str]:
     return advice
 
 
-def passes(name: str) -> bool:
+def failure_of(name: str) -> str | None:
+    """Tries one fault. If it fails, returns a single line that says where and how."""
     fault = FAULTS[name]
     if fault.needs_faketime and not FAKETIME:
         print(f"{name}: skipped, libfaketime is not installed", flush=True)
-        return True
+        return None
     began = time.monotonic()
     with tempfile.TemporaryDirectory() as folder:
         lab = Lab(Path(folder), fault.nodes, fault.replication, fault.shards, fault.settings)
         try:
             followed = "".join(f"\n    {each.strip()}" for each in sorted(go_through(lab, fault)))
             print(f"{name}: healed in {time.monotonic() - began:.0f} s by{followed}", flush=True)
-            return True
-        except (AssertionError, RuntimeError, subprocess.TimeoutExpired):
+            return None
+        except (AssertionError, RuntimeError, subprocess.TimeoutExpired) as error:
             print(f"{name}: FAILED\n{traceback.format_exc()}{lab.logs()}", flush=True)
-            return False
+            place = traceback.extract_tb(error.__traceback__)[-1]
+            return f"{name}, in {place.name}:{place.lineno}: {' '.join(str(error).split())[:800]}"
         finally:
             lab.end()
 
 
 def try_all(names: list[str]) -> None:
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        results = list(pool.map(passes, names))
-    sys.exit(0 if all(results) else 1)
+        failures = [failure for failure in pool.map(failure_of, names) if failure]
+    for failure in failures:
+        print(f"failed: {failure}", flush=True)  # .ci/run repeats these lines at its end.
+    sys.exit(1 if failures else 0)
 
 
 def main(words: list[str]) -> int:
