@@ -36,8 +36,9 @@ cluster:                         # These settings must be the same on all nodes.
                                  # clusters. Set it if kvctl restore asks for it. It is not needed
                                  # once the cluster is founded.
 
-topology:                        # Each node reads these settings from its own copy of the file, so
-                                 # keep them the same in all copies.
+topology:                        # The cluster does not store these settings, so each node uses the
+                                 # values in its own copy of the file. Keep them the same in all
+                                 # copies, so that all nodes behave alike.
   heartbeat_interval: 100ms      # Nodes send heartbeats to the peers they work with at this
                                  # interval, from 20ms to 200ms.
   remove_after: 5m               # A node that does not respond for this long is removed if that is
@@ -84,10 +85,10 @@ defaults:                        # These settings apply to all nodes. You can pu
                                  # it uses one thread if it has up to 4 usable CPUs, and otherwise 3
                                  # threads for every 8 CPUs, up to 8 threads.
 
-# Without this section, kvd uses plaintext, and only on loopback addresses. For addresses that other
-# machines can reach, create the certificates, remove the # in front of each line of this section,
-# and check the file again. Or write tls: { allow_insecure: true } to use plaintext on such
-# addresses.
+# Without this section, kvd uses plaintext, and only on loopback addresses. To use addresses that
+# other machines can reach, create the certificates, uncomment the settings of this section, and
+# validate the file with kvd --check-config. To use plaintext on such addresses instead, you can
+# write tls: { allow_insecure: true }.
 #
 # tls:
 #   mode: mutual                   # The mode is disabled, server or mutual. With mutual, clients
@@ -108,10 +109,11 @@ defaults:                        # These settings apply to all nodes. You can pu
 #                                  # (node/, admin/ or client/), and a name. The default is
 #                                  # kvd://CLUSTER/.
 
-# Access rules require tls.mode: mutual. Without rules, clients may do nothing, and admins may do
-# everything. With rules, the first matching rule decides, and a request that matches no rule is
-# denied. A rule with allow: [] grants nothing. After you run kvctl access adopt, the cluster stores
-# the rules and users itself, and ignores auth.rules and resp.users in this file.
+# Access rules require tls.mode: mutual. Without rules, a certificate with the client role has no
+# access, and one with the admin role has full access. With rules, the first matching rule decides,
+# and a request that matches no rule is denied. A rule with an empty allow list grants nothing.
+# After you run "kvctl access adopt", the cluster stores the rules and users itself, and ignores
+# auth.rules and resp.users in this file.
 #
 # auth:
 #   revoked: ["kvd://demo/client/old"]

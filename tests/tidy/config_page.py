@@ -22,11 +22,13 @@ INTRODUCTION = f"""\
 # The cluster file
 
 This page lists every key of the YAML file that describes a cluster. `kvd --print-config=sample`
-prints the same as a file to start from, and `kvd --check-config` checks a file.
-[examples](examples) has more files, and [cluster.schema.json](cluster.schema.json) is for editors.
+prints these settings as a sample file that you can edit, and `kvd --check-config` checks a file.
+The [examples](examples) directory has more samples, and your editor can validate a file against
+[cluster.schema.json](cluster.schema.json).
 [The manual](../deploy/manual/maintain.md#change-a-setting) says how to apply a change.
 
-A value in parentheses is commented out in the sample. It shows the form, and need not be a default.
+In the tables below, a value in parentheses is only an example of the syntax, and is not necessarily
+the default. Such a setting is commented out in the sample file.
 """
 
 _KEY = re.compile(r" *(?P<item>- )?(?P<unset># )?(?P<name>\w+):(?P<value>.*?)(?: +# (?P<text>.*))?")
