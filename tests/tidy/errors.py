@@ -81,10 +81,10 @@ def _check_reasons_of_kvctl(texts: dict[str, str]) -> Iterator[Finding]:
     made = set(KVCTL_REASON.findall(sources) + re.findall(r'return "([A-Z_]+)";', texts[FAILURES]))
     told = {title: {name for _, cells in _rows(texts[CATALOGUE], title)
                     for name in re.findall(r"`([A-Z_]+)`", cells[0])}
-            for title in ("Reasons", "Reasons of kvctl")}
-    for name in sorted(made - told["Reasons"] - told["Reasons of kvctl"]):
+            for title in ("Reasons", "Errors reported by kvctl")}
+    for name in sorted(made - told["Reasons"] - told["Errors reported by kvctl"]):
         yield Finding(CATALOGUE, 1, f"kvctl's {name} is missing")
-    for name in sorted(told["Reasons of kvctl"] - made):
+    for name in sorted(told["Errors reported by kvctl"] - made):
         yield Finding(CATALOGUE, 1, f"{name} is no reason of kvctl")
 
 

@@ -14,7 +14,7 @@ TEXTS = {
     "client/kvctl/a.cc": ('{.reason = "HELD"}; {ExitCode::kLate, "BUSY"}; Warn(\n"TIGHT", text);'
                           '{.reason = "LATE"};'),
     errors.CATALOGUE: ("## Reasons\n| `LATE`, `LOST` | UNAVAILABLE | no |\n"
-                       "## Reasons of kvctl\n| `USAGE`, `HELD`, `BUSY`, `TIGHT` | |\n"
+                       "## Errors reported by kvctl\n| `USAGE`, `HELD`, `BUSY`, `TIGHT` | |\n"
                        "## Exit codes of kvctl\n| 0 | |\n| 6 | |\n| 130, 143 | |\n"
                        "## Exit codes of kvd\n| 0 | |\n| 134 | |\n"),
     "tests/integration/a_test.cc": 'EXPECT_EQ(reason, Reason::kLate);\nEXPECT_EQ(name, "LOST");\n',
