@@ -110,9 +110,17 @@ timeouts: {{ drain_delay: 0s }}
         self._connect(node)
         for each in self.nodes:
             self.write_hosts_file(each, self.nodes)
-        file = self.folder / "cluster.yaml"
-        file.write_text(file.read_text().replace("defaults:", line_of(node) + "defaults:"))
+        self.edit_cluster_file({"defaults:": line_of(node) + "defaults:"})
         return node
+
+    def edit_cluster_file(self, replacements: dict[str, str]) -> None:
+        """Replaces the file atomically, because a node that has just started may be reading it."""
+        file, edited = self.folder / "cluster.yaml", self.folder / "cluster.yaml.new"
+        text = file.read_text()
+        for old, new in replacements.items():
+            text = text.replace(old, new)
+        edited.write_text(text)
+        edited.replace(file)
 
     def _add_host(self, host: str) -> int:
         self._hosts[host] = Host(host, has_own_mounts=True)
@@ -160,10 +168,9 @@ timeouts: {{ drain_delay: 0s }}
 
     def start_at_new_address(self, node: str) -> None:
         """Other ports and an empty data directory stand for another host."""
-        file = self.folder / "cluster.yaml"
         address = f"{ip_of(node)}:7410"
-        file.write_text(file.read_text().replace(address_of(node), address)
-                        .replace(f"peer-{node}:7401", f"peer-{node}:7411"))
+        self.edit_cluster_file({address_of(node): address,
+                                f"peer-{node}:7401": f"peer-{node}:7411"})
         self.endpoints[self.endpoints.index(address_of(node))] = address
         shutil.rmtree(self.folder / node)
         self.start(node)

@@ -26,9 +26,8 @@ def lose_two(lab: Lab) -> None:
 
 
 def name_unequal_zones(lab: Lab) -> None:
-    file = lab.folder / "cluster.yaml"
-    for node, zone in zip(lab.nodes, "abccc"):
-        file.write_text(file.read_text().replace(f"name: {node},", f"name: {node}, zone: {zone},"))
+    lab.edit_cluster_file({f"name: {node},": f"name: {node}, zone: {zone},"
+                           for node, zone in zip(lab.nodes, "abccc")})
 
 
 def let_last_leave(lab: Lab) -> None:
