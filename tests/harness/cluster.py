@@ -87,7 +87,10 @@ class Cluster:
             keys = ", ".join(f'{key}: "{value}"' for key, value in entry.items())
             lines.append(f"  - {{ name: {node}, {keys} }}")
         lines += [*self._own_sections(), self._settings]
-        self.file.write_text("\n".join(lines) + "\n", encoding="utf-8")
+        # The file is replaced atomically, because a node may be reading it to start or to reload.
+        new_file = self.file.with_suffix(".new")
+        new_file.write_text("\n".join(lines) + "\n", encoding="utf-8")
+        new_file.replace(self.file)
 
     def reload(self, settings: str) -> None:
         """Replaces the settings. Running nodes apply them a moment later."""
