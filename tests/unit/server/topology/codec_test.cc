@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "absl/strings/escaping.h"
+#include "common/compat.h"
 #include "server/topology/topology.h"
 #include "tests/unit/server/storage/record_bytes.h"
 #include "tests/unit/server/topology/cards.h"
@@ -137,7 +137,7 @@ std::string OldRecord(std::string_view format, std::string_view level, std::stri
                                   "04000000",                          // next node
                                   "0d00000000000000",                  // next replica
                                   "0500000000000000"});                // next job
-  return Sealed(absl::HexStringToBytes(hex));
+  return Sealed(compat::HexToBytes(hex));
 }
 
 TEST(TopologyCodecTest, RecordsOfOlderReleasesAreReadAsTheyWereStored) {
