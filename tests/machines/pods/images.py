@@ -65,6 +65,15 @@ def make_base(cache: Path, folders: Iterable[Path]) -> Path:
     return base
 
 
+def _add_cpp_runtime(program: Path, layer: Path) -> None:
+    """A program from a newer compiler than Debian's needs that compiler's libstdc++."""
+    libraries = subprocess.check_output(["ldd", program], text=True)
+    (runtime,) = re.findall(r"libstdc\+\+\S* => (\S+)", libraries)
+    target = layer / "usr/lib/x86_64-linux-gnu"
+    target.mkdir(parents=True)
+    subprocess.run(["strip", "-o", target / Path(runtime).name, runtime], check=True)
+
+
 def _archive(files: Mapping[str, bytes]) -> bytes:
     result = io.BytesIO()
     with tarfile.open(fileobj=result, mode="w") as archive:
@@ -104,5 +113,6 @@ def add_images(node: Path, base: Path, programs: Mapping[str, Path], busybox: Pa
         target.mkdir(parents=True)
         for name in _PROGRAMS:
             subprocess.run(["strip", "-o", target / name, folder / name], check=True)
+        _add_cpp_runtime(folder / "kvd", layers / f"kvd{number}")
         images[tag] = (settings, ["base", f"kvd{number}"])
     (node / "images.tar").write_bytes(_archive_of_images(images))

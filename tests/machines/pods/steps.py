@@ -65,7 +65,7 @@ class Operator(Shell):
     def check_switch_to_plaintext(self) -> str:
         """Runs the check as Argo CD does. Returns its log, and the state of its pod."""
         return self.sh(f"""helm -n kvd template kvd deploy/helm --show-only templates/check.yaml \\
-              -f kvd.yaml --set tls.certManager=false,tls.plaintext=true |
+              -f kvd.yaml --set tls.certManager=false,tls.plaintext=true,rules=null |
               kubectl -n kvd create -f -
             kubectl -n kvd wait job/kvd-check --timeout={_PATIENCE}s \\
               --for=jsonpath='{{.status.conditions[0].status}}'=True
