@@ -84,7 +84,7 @@ TEST_F(DiskFullTest, PutsAreRefusedReadsAndDeletesGoOnAndItHeals) {
   const Finished status = cluster_.Kvctl({"status"});
   EXPECT_EQ(status.code, 12) << status;
   EXPECT_THAT(status.out, HasSubstr("the disk of n1 is full: "));
-  EXPECT_THAT(status.out, HasSubstr("puts to 16 of 16 partitions are refused (rc 9)"));
+  EXPECT_THAT(status.out, HasSubstr("puts to 16 of 16 partitions are refused (exit code 9)"));
   EXPECT_THAT(status.out, HasSubstr("next: make room on the disk of n1"));
   EXPECT_EQ(cluster_.Kvctl({"doctor"}).code, 12);
   EXPECT_THAT(HttpGet(cluster_.http_address(1), "/metrics").body,

@@ -116,7 +116,7 @@ std::string CommandHelp(const CommandSpec& command) {
   if (!command.options.empty()) out += "\nOptions:\n" + OptionList(command.options);
   out += "\nExamples:\n";
   for (const std::string_view example : command.examples) out += fmt::format("  $ {}\n", example);
-  out += "\nRun kvctl help --all for the global options and the exit codes (rc).\n";
+  out += "\nRun kvctl help --all for the global options and the exit codes.\n";
   return out;
 }
 

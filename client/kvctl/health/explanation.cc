@@ -41,10 +41,10 @@ void ExplainUnavailable(const Survey& survey, Health& health) {
   health.AddAdvice(
       {.meaning =
            unavailable >= status.partitions
-               ? fmt::format("no key is served: reads and writes are refused (rc {})", code)
-               : fmt::format(
-                     "{} of {} partitions are served; keys in the others are refused (rc {})",
-                     status.partitions - unavailable, status.partitions, code)});
+               ? fmt::format("no key is served: reads and writes are refused (exit code {})", code)
+               : fmt::format("{} of {} partitions are served; keys in the others are refused (exit "
+                             "code {})",
+                             status.partitions - unavailable, status.partitions, code)});
   // The answering node may be the one that is cut off.
   const auto better = std::ranges::find_if(survey.probes, [&](const Probe& probe) {
     return probe.status && CountUp(*probe.status) > health.nodes_up &&
@@ -151,10 +151,11 @@ void ExplainFullDisks(const Survey& survey, Health& health) {
   }
   std::string meaning;
   if (unwritable > 0) {
-    meaning = fmt::format("puts to {} of {} partitions are refused (rc 9); reads and deletes go on",
-                          unwritable, status.partitions);
+    meaning = fmt::format(
+        "puts to {} of {} partitions are refused (exit code 9); reads and deletes go on",
+        unwritable, status.partitions);
   } else if (status.replication > 1 && full.size() * 2 >= status.replication) {
-    meaning = "puts are refused (rc 9) where no majority has room; reads and deletes go on";
+    meaning = "puts are refused (exit code 9) where no majority has room; reads and deletes go on";
   } else if (!health.Has(Cause::kStalledWrites)) {
     meaning = "every key can be written: nodes with room own the partitions";
   }

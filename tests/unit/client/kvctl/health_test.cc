@@ -124,14 +124,16 @@ TEST_F(HealthTest, WhatHasNoMajorityIsRefused) {
   Build(6, {4, 5});
   const Health health = Judged();
   EXPECT_EQ(health.partitions_unavailable, 2U);
-  EXPECT_THAT(health.meanings(),
-              ElementsAre("4 of 6 partitions are served; keys in the others are refused (rc 6)"));
+  EXPECT_THAT(
+      health.meanings(),
+      ElementsAre("4 of 6 partitions are served; keys in the others are refused (exit code 6)"));
   EXPECT_THAT(health.next_steps(),
               ElementsAre("start n5 (its log or journalctl -u kvd@n5 says why it stopped)",
                           "start n6 (its log or journalctl -u kvd@n6 says why it stopped)",
                           "if a majority is lost for good: kvd recover --help"));
   Build(3, {1, 2});
-  EXPECT_THAT(Judged().meanings().front(), "no key is served: reads and writes are refused (rc 6)");
+  EXPECT_THAT(Judged().meanings().front(),
+              "no key is served: reads and writes are refused (exit code 6)");
 }
 
 TEST_F(HealthTest, PartitionsOfOneCopyNeedAnOwnerToo) {
@@ -205,10 +207,12 @@ TEST_F(HealthTest, FullDiskIsAProblemEvenIfNobodyFeelsIt) {
   status_.nodes[2].load = load;
   EXPECT_THAT(
       Judged().meanings(),
-      ElementsAre("puts are refused (rc 9) where no majority has room; reads and deletes go on"));
+      ElementsAre(
+          "puts are refused (exit code 9) where no majority has room; reads and deletes go on"));
   status_.nodes[1].owned = 2;
-  EXPECT_THAT(Judged().meanings(),
-              ElementsAre("puts to 2 of 3 partitions are refused (rc 9); reads and deletes go on"));
+  EXPECT_THAT(
+      Judged().meanings(),
+      ElementsAre("puts to 2 of 3 partitions are refused (exit code 9); reads and deletes go on"));
 }
 
 TEST_F(HealthTest, StalledDiskIsAProblemOfTheCluster) {

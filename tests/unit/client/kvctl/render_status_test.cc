@@ -84,7 +84,7 @@ TEST(RenderStatusTest, DegradedClusterSaysWhatItMeansAndWhatNext) {
                 "no jobs\n"
                 "  n3 is unreachable for 4m12s (connection refused); its 85 partitions are "
                 "unavailable until it is back\n"
-                "  170 of 255 partitions are served; keys in the others are refused (rc 6)\n"
+                "  170 of 255 partitions are served; keys in the others are refused (exit code 6)\n"
                 "  next: start n3 (its log or journalctl -u kvd@n3 says why it stopped)\n"));
 }
 
@@ -94,11 +94,12 @@ TEST(RenderStatusTest, PartitionWithoutAnOwnerIsNotHealthy) {
   status.leaderless = 2;
   EXPECT_EQ(CheckHealth({.status = status}).state(), Health::State::kDegraded);
   EXPECT_EQ(CheckHealth({.status = status}).partitions_unavailable, 2U);
-  EXPECT_THAT(Text(status, /*jobs=*/0),
-              HasSubstr("  2 partitions without an owner: too few of their replicas are up, or an "
-                        "election is under way\n"
-                        "  253 of 255 partitions are served; keys in the others are refused (rc "
-                        "6)\n"));
+  EXPECT_THAT(
+      Text(status, /*jobs=*/0),
+      HasSubstr("  2 partitions without an owner: too few of their replicas are up, or an "
+                "election is under way\n"
+                "  253 of 255 partitions are served; keys in the others are refused (exit code "
+                "6)\n"));
 }
 
 TEST(RenderStatusTest, WhatTheClusterCannotDoIsAProblem) {
@@ -163,14 +164,15 @@ TEST(RenderStatusTest, JsonHasTheCauseOfAStall) {
 TEST(RenderStatusTest, JsonKeepsItsFields) {
   auto status = StatusOf({Up("n1"), Down("n3")});
   status.answered_by = "n1";
-  EXPECT_EQ(StatusJson(status, CheckHealth({.status = status}), /*jobs=*/0),
-            R"({"cluster":"demo","state":"degraded","epoch":4,"partitions":255,"replication":1,)"
-            R"("replication_wished":1,"nodes_up":1,"nodes":2,"jobs":0,"partitions_unavailable":85,)"
-            R"("answered_by":"n1","problems":[{"node":"n3","message":"n3 is unreachable for 4m12s )"
-            R"((connection refused); its 85 partitions are unavailable until it is back"}],)"
-            R"("meaning":["170 of 255 partitions are served; keys in the others are refused (rc )"
-            R"-(6)"],"next":["start n3 (its log or journalctl -u kvd@n3 says why it stopped)"]})-"
-            "\n");
+  EXPECT_EQ(
+      StatusJson(status, CheckHealth({.status = status}), /*jobs=*/0),
+      R"({"cluster":"demo","state":"degraded","epoch":4,"partitions":255,"replication":1,)"
+      R"("replication_wished":1,"nodes_up":1,"nodes":2,"jobs":0,"partitions_unavailable":85,)"
+      R"("answered_by":"n1","problems":[{"node":"n3","message":"n3 is unreachable for 4m12s )"
+      R"((connection refused); its 85 partitions are unavailable until it is back"}],)"
+      R"("meaning":["170 of 255 partitions are served; keys in the others are refused (exit code )"
+      R"-(6)"],"next":["start n3 (its log or journalctl -u kvd@n3 says why it stopped)"]})-"
+      "\n");
 }
 
 TEST(RenderStatusTest, JobsUnderWayAreCounted) {
