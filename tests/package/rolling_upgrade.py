@@ -15,7 +15,8 @@ import sys
 from pathlib import Path
 
 from harness.manual import procedures
-from newcomer import FOLDER, GUIDES, ROOT, Machine, check, fresh_debian, install, on_loopback, run
+from newcomer import (FOLDER, GUIDES, ROOT, Machine, check, fresh_debian, in_debian, install,
+                      on_loopback, run)
 
 # Until /stop exists, it notes each key that was acknowledged, and each that was not.
 WRITER = """i=0
@@ -88,6 +89,8 @@ def main() -> None:
     (ROOT / "old").mkdir()
     shutil.copy(arguments.old, ROOT / "old")
     shutil.copy(arguments.new, ROOT)
+    # The new package may have further dependencies, and the booted machine has no network.
+    in_debian("apt-get -q install --download-only /kvd_*.deb")
     machine = Machine()
     try:
         upgrade_under_a_writer(machine, version_of(arguments.old), version_of(arguments.new))
