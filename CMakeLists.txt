@@ -1,6 +1,6 @@
 # kvd is written for CMake 4.4 and GCC 16. It must also build with only the packages of Debian 12.
 cmake_minimum_required(VERSION 3.25...4.4)
-project(kvd VERSION 0.14.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
+project(kvd VERSION 0.15.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
 
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "kvd needs Linux, and this is ${CMAKE_SYSTEM_NAME}")

@@ -17,6 +17,7 @@ from pathlib import Path
 from harness.manual import procedures
 from newcomer import (FOLDER, GUIDES, ROOT, Machine, check, fresh_debian, in_debian, install,
                       on_loopback, run)
+from release import this_level
 
 # Until /stop exists, it notes each key that was acknowledged, and each that was not.
 WRITER = """i=0
@@ -50,9 +51,10 @@ def follow(machine: Machine, old: str, new: str) -> None:
     on_each_host(machine, page["Go back"][0], old)
     on_each_host(machine, page["Hold an upgrade open"][0], new)
     on_each_host(machine, page["Finish the upgrade"][0], new)
-    machine.type(f"""timeout 60 sh -c 'while kvctl ping -o json | grep -Eq "level.: ?{level}\\b"
+    final = this_level()
+    machine.type(f"""timeout 60 sh -c 'until kvctl ping -o json | grep -Eq "level.: ?{final}\\b"
         do sleep 0.1; done'""")
-    check(feature_level(machine) > level, "a finished upgrade raises the feature level")
+    check(feature_level(machine) == final, "a finished upgrade has the feature level of this build")
 
 
 def upgrade_under_a_writer(machine: Machine, old: str, new: str) -> None:

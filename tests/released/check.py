@@ -3,11 +3,14 @@
 Of every release kept beside this file: its data, backups and exports open, whole, and a program
 written against its C++ library runs.
 
-With the programs of the last release: `kvctl rolling` upgrades five aged nodes of it under writes,
-and one node goes back meanwhile; a backup of the upgraded cluster restores into both releases; all
-nodes go back from an upgrade that is held open; a copy that it has begun goes on; its Redis clients
-get the same replies; everything that people and programs see of it is still there. A cluster that
-it holds below the lowest feature level is refused.
+With the programs of the last release, and with those of the oldest one from which a rolling upgrade
+can start: `kvctl rolling` upgrades five aged nodes under writes, and one node goes back meanwhile;
+a backup of the upgraded cluster restores into both releases; a copy that the release has begun goes
+on; its Redis clients get the same replies. If the upgrade raises the feature level by one, all
+nodes also go back from an upgrade that is held open.
+
+Everything that people and programs see of the last release is still there. A cluster that the
+oldest one holds below the lowest feature level is refused.
 
 Ends with 0, or says what was not so.
 """
@@ -31,8 +34,9 @@ from harness.rolling import rolling
 from held_upgrade import check_held_upgrade
 from old_cluster import check_old_cluster
 from programs import programs_of
-from redis_port import check_redis_port
-from release import PARTITIONS, all_releases, ask, run
+from redis_port import check_defaults_of_old_cluster, check_redis_port
+from release import (LOWEST_LEVEL, PARTITIONS, all_releases, ask, level_of, needs_cold_start, run,
+                     this_level)
 from writer import Writer
 
 UPGRADED = ("n1", "n2", "n3", "n4", "n5")
@@ -189,7 +193,6 @@ def check_program(release: Path, binaries: Path, folder: Path) -> None:
     if not (release / "program.cc").exists():
         return
     program = binaries / f"released_{release.name}"
-    subprocess.run(["cmake", "--build", binaries.parent, "--target", program.name], check=True)
     cluster = Cluster(folder, ("n1",), "program", PARTITIONS)
     try:
         cluster.start("n1", binaries / "kvd")
@@ -208,6 +211,28 @@ def run_in_folder(check: Callable[..., None], *arguments: Path) -> None:
         check(*arguments, Path(folder))
 
 
+def check_stored(binaries: Path) -> None:
+    subprocess.run(["cmake", "--build", binaries.parent, "--target", "released_programs",
+                    "--parallel", "2"], check=True)
+    for release in all_releases():
+        print(f"== {release.name}", flush=True)
+        for check in (*stored_data.CHECKS, backups.check_kept, check_program):
+            run_in_folder(check, release, binaries)
+
+
+def check_upgrades_from(release: Path, old: Path, new: Path) -> None:
+    checks: list[Callable[..., None]] = [check_upgrade, check_copies, check_redis_port]
+    if level_of(release) == this_level() - 1:
+        checks.append(check_held_upgrade)
+    # A later release refuses to run a cluster below the lowest level.
+    if level_of(release) == LOWEST_LEVEL:
+        checks += [check_defaults_of_old_cluster, check_old_cluster]
+    if release == all_releases()[-1]:
+        checks.append(partial(check_surface, release))
+    for check in checks:
+        run_in_folder(check, old, new)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(
         prog="tests/released/check", description=__doc__,
@@ -219,26 +244,21 @@ def main() -> None:
                         help="has a folder COMMIT with kvd and kvctl, or with both in bin.tar.xz "
                              "($KVD_RELEASES). A release that is not there is built from its "
                              "commit, once, into ~/.cache/kvd/releases")
-    parser.add_argument("--only", choices=("stored", "upgrade"),
-                        help="only what all releases have stored, or only what needs the last "
-                             "release's programs")
+    parser.add_argument("--only", choices=("stored", "upgrade", "oldest"),
+                        help="only what all releases have stored, only the upgrade from the last "
+                             "release, or only that from the oldest one that needs no downtime")
     arguments = parser.parse_args()
     if arguments.programs is not None and not arguments.programs.is_dir():
         parser.error(f"--programs {arguments.programs}: there is no such folder")
     binaries = arguments.binaries.resolve()
-    releases = all_releases()
-    for release in releases if arguments.only != "upgrade" else ():
-        print(f"== {release.name}", flush=True)
-        for check in (*stored_data.CHECKS, backups.check_kept, check_program):
-            run_in_folder(check, release, binaries)
-    if arguments.only == "stored":
-        return
-    print(f"== the upgrade from {releases[-1].name}", flush=True)
-    with programs_of(releases[-1].name, arguments.programs) as old:
-        for upgrade in (check_upgrade, check_held_upgrade, check_copies, check_redis_port,
-                        check_old_cluster):
-            run_in_folder(upgrade, old, binaries)
-        run_in_folder(check_surface, releases[-1], old, binaries)
+    if arguments.only in (None, "stored"):
+        check_stored(binaries)
+    rolling_starts = [each for each in all_releases() if not needs_cold_start(each)]
+    starts = {"upgrade": rolling_starts[-1], "oldest": rolling_starts[0]}
+    for release in dict.fromkeys(starts[name] for name in starts if arguments.only in (None, name)):
+        print(f"== the upgrade from {release.name}", flush=True)
+        with programs_of(release.name, arguments.programs) as old:
+            check_upgrades_from(release, old, binaries)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """This build stays out of a cluster that is below the lowest feature level.
 
-The cluster runs the last release, and one member holds it at the level before. The other member
-reports the lowest level, so only the topology shows that the cluster is too old.
+The cluster runs a release of that level, and one member holds it at the level before. The other
+member reports the lowest level, so only the topology shows that the cluster is too old.
 """
 
 import sys

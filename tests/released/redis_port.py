@@ -1,4 +1,4 @@
-"""The port for Redis clients through a rolling upgrade from the last release.
+"""The port for Redis clients through a rolling upgrade from a release.
 
 Old and new nodes give the same replies and share their data, also after a rollback. The kvctl of
 either release copies every type whole. A cluster that was founded before there were large
@@ -141,9 +141,9 @@ def restart(cluster: RespCluster, node: str, programs: Path) -> None:
     await_that(f"{node} is back", cluster.is_ready)
 
 
-def check_upgrade(old: Path, new: Path, folder: Path) -> None:
-    (folder / "target").mkdir(parents=True)
-    # The releases differ in the default of this setting.
+def check_redis_port(old: Path, new: Path, folder: Path) -> None:
+    (folder / "target").mkdir()
+    # 0.13.0 has another default for this setting.
     cluster = RespCluster(folder, settings="resp: { script_errors: undo }")
     target = RespCluster(folder / "target", ("n1",))
     try:
@@ -158,6 +158,7 @@ def check_upgrade(old: Path, new: Path, folder: Path) -> None:
         target.start_all(new / "kvd")
         check_tools(old / "kvctl", cluster, target, folder / "released")
         check_tools(new / "kvctl", cluster, target, folder / "built")
+        print("old and new nodes give the same replies, and both kvctl copy every type")
     finally:
         cluster.end()
         target.end()
@@ -170,7 +171,6 @@ def named_masters(cluster: RespCluster) -> set[tuple[bytes, ...]]:
 
 def check_defaults_of_old_cluster(old: Path, new: Path, folder: Path) -> None:
     """In the release, a cluster founded at level 6 has no large collections or shared master."""
-    folder.mkdir()
     cluster = RespCluster(folder, settings="resp: { sentinel_name: kvd }")
     try:
         with mock.patch.dict(os.environ, KVD_MAX_FEATURE_LEVEL="6"):
@@ -191,12 +191,6 @@ def check_defaults_of_old_cluster(old: Path, new: Path, folder: Path) -> None:
         restart(cluster, "n1", new)
         await_that("the list outgrows a value", lambda: say(cluster, "n1", GROW) == [1400])
         await_that("all Sentinels name one master", lambda: len(named_masters(cluster)) == 1)
+        print("an old cluster gets large collections and a shared master with the upgrade")
     finally:
         cluster.end()
-
-
-def check_redis_port(old: Path, new: Path, folder: Path) -> None:
-    check_upgrade(old, new, folder / "upgrade")
-    print("old and new nodes give the same replies, and both kvctl copy every type")
-    check_defaults_of_old_cluster(old, new, folder / "defaults")
-    print("an old cluster gets large collections and a shared master with the upgrade")

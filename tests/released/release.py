@@ -47,6 +47,10 @@ def level_of(release: Path) -> int:
     return levels()[release.name]
 
 
+def this_level() -> int:
+    return levels()["this one"]
+
+
 def needs_cold_start(release: Path) -> bool:
     return level_of(release) < LOWEST_LEVEL
 

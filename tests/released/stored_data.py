@@ -11,8 +11,8 @@ from typing import Iterator
 
 from features import check_key_tags
 from harness import Cluster, await_that, fetch
-from release import (CLUSTERS, PARTITIONS, ask, compare, expected_of, level_of, levels,
-                     needs_cold_start, unpack)
+from release import (CLUSTERS, PARTITIONS, ask, compare, expected_of, level_of, needs_cold_start,
+                     this_level, unpack)
 
 ALL_STOPPED = {"KVD_ALL_NODES_STOPPED": "1"}
 FIRST_LEVEL_WITH_TAGS = 3
@@ -88,7 +88,7 @@ def has_verified(kvctl: Path, endpoints: str) -> bool:
 
 def check_sound(release: Path, kvctl: Path, endpoints: str, name: str = "released") -> None:
     """The upgrade ends by itself, the keys are as they were, and the replicas agree."""
-    newest = max(levels().values())
+    newest = this_level()
     await_that(f"the feature level rises to {newest}",
                lambda: (ask(kvctl, endpoints, "ping") or {})["feature_level"] == newest)
     compare(kvctl, endpoints, expected_of(release, name))

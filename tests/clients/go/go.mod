@@ -3,7 +3,7 @@ module git.example.org/kvd.git/client/go/tests
 go 1.27.0
 
 require (
-	git.example.org/kvd.git/client/go v0.14.0
+	git.example.org/kvd.git/client/go v0.15.0
 	github.com/anishathalye/porcupine v1.3.1
 	go.etcd.io/etcd/client/v3 v3.7.5
 	go.opentelemetry.io/otel/sdk v1.48.0

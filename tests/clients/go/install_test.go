@@ -52,7 +52,7 @@ func shell(t *testing.T, files map[string]string, script string) string {
 			export GOPROXY="file://$(go env GOMODCACHE)/cache/download" GOSUMDB=off
 			export GOFLAGS="$(go env GOFLAGS) -mod=mod -modcacherw"
 			cp "$library/go.sum" .
-			printf 'module example\ngo 1.27.0\nrequire %s v0.14.0\n' "$module" >go.mod
+			printf 'module example\ngo 1.27.0\nrequire %s v0.15.0\n' "$module" >go.mod
 			`+script)
 		command.Dir = folder
 		command.Env = append(os.Environ(), "module="+module, "library="+must(filepath.Abs(library)))
@@ -111,13 +111,13 @@ func TestTheFirstProgramRunsWithTheModuleFromGitAndFromItsZipFile(t *testing.T) 
 		cp -r "$library" _git/client/go
 		git -C _git add .
 		git -C _git -c user.name=test -c user.email=test@example.org commit -qm test
-		git -C _git tag client/go/v0.14.0
+		git -C _git tag client/go/v0.15.0
 		GOPRIVATE="$module" go mod download "$module"
 		go run .
 
 		mkdir -p "_proxy/$module"
 		mv "_cache/cache/download/$module/@v" "_proxy/$module"
-		rm -r _git _cache/cache/vcs "_cache/$module@v0.14.0"
+		rm -r _git _cache/cache/vcs "_cache/$module@v0.15.0"
 		GOPROXY="file://$PWD/_proxy,$GOPROXY" go run .`)
 	if strings.Count(output, "hello <nil>\n") != 2 {
 		t.Errorf("the program did not print its greeting twice:\n%s", output)

@@ -170,9 +170,8 @@ def upgrade(operator: Operator) -> None:
     """From the chart and the programs of RELEASE, in a namespace of its own."""
     commands = re.sub(r"(-n|namespace) kvd\b", r"\1 old", operator.commands("Install"))
     operator.sh(f"mkdir -p old; git -C {ROOT} archive {RELEASE} deploy/helm | tar -xC old")
-    operator.sh("grep -v '^rules:\\|identity:' kvd.yaml >old.yaml")  # 0.13.0 has no such value.
     operator.sh(commands.replace("deploy/helm -f kvd.yaml",
-                                 f"old/deploy/helm -f old.yaml --set image={OLD}"))
+                                 f"old/deploy/helm -f kvd.yaml --set image={OLD}"))
     (release,) = re.findall(r"\d+\.\d+\.\d+", operator.sh("kvd --version"))[:1]
     assert release not in operator.kvctl("nodes", "old"), "the old image has the new release"
     (helm,) = re.findall(r"^helm .*", commands, re.MULTILINE)

@@ -6,6 +6,7 @@ from pathlib import Path
 from fleet import PARTITIONS, STEADY, USERS, Fleet
 from harness import await_that, fetch
 from progress import Tally
+from release import this_level
 
 
 def restart(fleet: Fleet, node: str, kill: bool = False) -> None:
@@ -18,13 +19,12 @@ def upgrade(fleet: Fleet, kvd: Path, kvctl: Path) -> None:
     def level() -> int:
         return fleet.rows("ping")[0]["feature_level"]
 
-    before = level()
     fleet.kvd_path, fleet.kvctl_path = kvd, kvctl
     fleet.state.upgrades += 1
     fleet.save()  # After an interruption, the old programs might be refused.
     for node in reversed(fleet.nodes):
         restart(fleet, node)
-    await_that(f"the feature level is above {before}", lambda: level() > before)
+    await_that("the cluster has the feature level of this build", lambda: level() == this_level())
 
 
 def _await_members(fleet: Fleet, what: str) -> None:

@@ -15,7 +15,7 @@ from .errors import (
 )
 from .results import Attempt, Entry, Event, LogEvent, Outcome, Page, Settlement, Update
 
-__version__ = "0.14.0"
+__version__ = "0.15.0"
 
 __all__ = [
     "Append",

@@ -3,7 +3,7 @@ module git.example.org/kvd.git/tests/bench/operations/go
 go 1.27.0
 
 require (
-	git.example.org/kvd.git/client/go v0.14.0
+	git.example.org/kvd.git/client/go v0.15.0
 	github.com/redis/go-redis/v9 v9.24.1
 	go.etcd.io/etcd/client/v3 v3.7.5
 )

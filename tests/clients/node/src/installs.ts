@@ -26,7 +26,7 @@ async function installAndUse(t: TestContext, what: string): Promise<string> {
 test("the archive works with import and require, and brings its types", async (t) => {
   const folder = temporaryFolder(t);
   await run(PACKAGE, ["npm", "pack", "--ignore-scripts", "--pack-destination", folder]);
-  const project = await installAndUse(t, join(folder, "kvd-client-0.14.0.tgz"));
+  const project = await installAndUse(t, join(folder, "kvd-client-0.15.0.tgz"));
   assert.ok(existsSync(join(project, "node_modules/kvd-client/dist/index.d.ts")));
 });
 
