@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "client/engine/errors.h"
-#include "client/engine/rules.h"
 #include "common/check.h"
+#include "common/sabotage.h"
 
 namespace kvd::client {
 namespace {
@@ -113,7 +113,7 @@ void Engine::CheckAttempt(Call& call, Instant now) {
   if (now < std::min(lost_at, call.attempts.deadline())) {
     return Wait(call, State::kInFlight, lost_at);
   }
-  const bool was_sent = !IsBroken(EngineRule::kEndedWritesAreNotSent) && !Withdraw(call);
+  const bool was_sent = !IsBroken(Rule::kEngineSendsEndedWrites) && !Withdraw(call);
   const Error error =
       NoAnswerFrom(nodes_.endpoint(call.connection.node).name, was_sent && call.traits.writes);
   nodes_.OnFailure(sent, error, now);
@@ -161,7 +161,7 @@ void Engine::OnError(CallId id, ConnectionId connection, const Error& error, Ins
     // This late refusal ends the node's silence, but it must not bring the calls back.
     const NodeTable::Sent late{connection, /*is_streamed=*/true};
     nodes_.OnResponse(late, now);
-    if (error.reason && !IsBroken(EngineRule::kLateRefusalsCount)) {
+    if (error.reason && !IsBroken(Rule::kEngineIgnoresLateRefusals)) {
       nodes_.OnFailure(late, error, now);
     }
     return;

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "common/sabotage.h"
 #include "server/partition/parts/part_table.h"
-#include "server/partition/rules.h"
 #include "server/partition/snapshot.h"
 
 namespace kvd::driver {
@@ -69,8 +69,7 @@ StatusOr<node::FoundParts> FindParts(const node::PartsJob& job, storage::Generat
 void OmitUnwanted(const node::ReadJob& job, std::optional<storage::StoredValue>& found) {
   if (!found) return;
   const bool is_cached =
-      job.cached != 0 &&
-      (job.cached == found->version || partition::IsBroken(partition::ReadRule::kAnyCacheCounts));
+      job.cached != 0 && (job.cached == found->version || IsBroken(Rule::kAnyCacheCounts));
   if (job.omit_value || is_cached) std::string().swap(found->value);
 }
 
@@ -88,8 +87,7 @@ ReadResult LookUp(const partition::StateMachines& machines, const node::ReadJob&
                   const Pass& pass, Instant now) {
   if (now >= job.deadline) return {job.ticket, MakeStatus(StatusCode::kAborted, "it is too late")};
   auto value = machines.store().Get(job.partition, pass.generation, job.key);
-  if (!machines.gate().IsValid(job.partition, pass) &&
-      !partition::IsBroken(partition::ReadRule::kReaderIgnoresGate)) {
+  if (!machines.gate().IsValid(job.partition, pass) && !IsBroken(Rule::kReaderIgnoresGate)) {
     return {job.ticket, MakeStatus(StatusCode::kAborted, "the replica was replaced")};
   }
   if (value.ok()) OmitUnwanted(job, *value);

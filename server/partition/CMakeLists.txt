@@ -1,5 +1,5 @@
 kvd_module(server/partition
-  SOURCES applier.cc command.cc expiry_index.cc key_space.cc recovery/load_replica.cc mutate.cc rules.cc
+  SOURCES applier.cc command.cc expiry_index.cc key_space.cc recovery/load_replica.cc mutate.cc
           reads/scan_page.cc reads/scan_read.cc reads/scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
           patch.cc state_machines.cc transfers.cc watch.cc reads/watch_read.cc
           event_batch.cc history.cc phase.cc phase_applier.cc removals.cc recovery/rescue.cc transactions.cc
@@ -9,6 +9,3 @@ kvd_module(server/partition
           reads/key_lookup.cc append.cc append_expansion.cc reads/appended_events.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)
-
-# An object of its own, so that the linker leaves it out of the simulator.
-set_source_files_properties(rules.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

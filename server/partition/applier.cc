@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/partition/append.h"
 #include "server/partition/command.h"
 #include "server/partition/key_space.h"
@@ -16,7 +17,6 @@
 #include "server/partition/part_space.h"
 #include "server/partition/parts/trash.h"
 #include "server/partition/phase_applier.h"
-#include "server/partition/rules.h"
 
 namespace kvd::partition {
 namespace {
@@ -153,7 +153,7 @@ class Run {
   Status Execute(const Decide& decide, Command& command, Outcome& outcome) {
     const auto abort = [&] { return phases_.Apply(decide, /*commits=*/false, outcome.index); };
     const bool is_new = !command.id || Admit(command, outcome);
-    if (!is_new && !IsBroken(TransactionRule::kDecideIgnoresRequestId)) return abort();
+    if (!is_new && !IsBroken(Rule::kDecideIgnoresRequestId)) return abort();
     Decision decision = decide.decision;
     Mutation& items = command.mutation;
     if (!decide.has_items()) items = TakeAppends(items);  // The others only name the intent's keys.

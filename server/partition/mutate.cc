@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"
-#include "server/partition/rules.h"
 
 namespace kvd::partition {
 namespace {
@@ -78,7 +78,7 @@ bool ExpiryIs(KeyWrite::IfExpiry condition, UnixMillis end, UnixMillis new_expir
 bool ConditionsHold(const KeyWrite& write, const Before& before, UnixMillis time) {
   if (write.is_patch()) {
     if (!before.exists || !PatchFits(write.value, before.stored->bytes)) return false;
-    if (IsBroken(TransactionRule::kPatchIgnoresVersion)) return true;
+    if (IsBroken(Rule::kPatchIgnoresVersion)) return true;
   }
   if (write.if_version && *write.if_version != before.version()) return false;
   if (write.if_exists && *write.if_exists != before.exists) return false;
@@ -118,7 +118,7 @@ StatusOr<std::optional<Decision>> WhyNotEdit(const KeyWrite& write, uint32_t ite
   Decision mismatch{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
   const auto edit = DecodeEdit(write.value);
   if (!edit || write.action != Action::kEdit || !EditFits(*edit, write, before)) return mismatch;
-  if (!ConditionsHold(write, before, keys.time()) && !IsBroken(PartsRule::kEditIgnoresVersion)) {
+  if (!ConditionsHold(write, before, keys.time()) && !IsBroken(Rule::kEditIgnoresVersion)) {
     return mismatch;
   }
   if (LacksDraft(*edit, write, keys)) {
@@ -169,7 +169,7 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
     case Action::kTouch:
       if (!before.exists) return {.kind = Decision::Kind::kAbsent};
       keys.CountTouched(before.value.size());
-      store(std::move(before.value), IsBroken(PartsRule::kTouchDropsParts) ? 0 : before.parts());
+      store(std::move(before.value), IsBroken(Rule::kTouchDropsParts) ? 0 : before.parts());
       break;
     case Action::kPatch:
       // It fits, unless a rescue has lost the key of its intent. That key stays lost.

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/sabotage.h"
 #include "server/partition/patch.h"
-#include "server/partition/rules.h"
 
 namespace kvd::partition {
 
@@ -121,9 +121,8 @@ StatusOr<Decision> PartSpace::WriteDraft(const std::string& key, const Edit& edi
 void PartSpace::ExpireDrafts(const Transactions& open) {
   std::erase_if(ledger_.drafts, [&](const auto& each) {
     const Draft& draft = each.second;
-    const bool ends =
-        draft.expires_at <= applied_.time &&
-        (open.WriterOf(draft.key) == nullptr || IsBroken(PartsRule::kLockedDraftExpires));
+    const bool ends = draft.expires_at <= applied_.time &&
+                      (open.WriterOf(draft.key) == nullptr || IsBroken(Rule::kLockedDraftExpires));
     if (ends) Discard(draft.id);
     return ends;
   });
@@ -134,7 +133,7 @@ void PartSpace::Replace(std::string_view key, PartsId before, PartsId after) {
   if (after != 0) ledger_.owners.Add(key);
   if (before == 0) return;
   ledger_.owners.Remove(key);
-  if (!IsBroken(PartsRule::kPutLeavesParts)) Discard(before);
+  if (!IsBroken(Rule::kPutLeavesParts)) Discard(before);
 }
 
 void PartSpace::Discard(PartsId id) {

@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "common/sabotage.h"
 #include "server/partition/append.h"
 #include "server/partition/append_expansion.h"
 #include "server/partition/mutate.h"
-#include "server/partition/rules.h"
 
 namespace kvd::partition {
 
@@ -14,7 +14,7 @@ StatusOr<std::optional<Blocked>> PhaseApplier::FindLock(Mutation& mutation) cons
     return write.action == KeyWrite::Action::kExpire && open_.LockOn(write.key) != nullptr;
   };
   if (mutation.is_batch) std::erase_if(mutation.writes, expires_locked);
-  if (IsBroken(TransactionRule::kLocksOnlyAtProposal)) return std::nullopt;
+  if (IsBroken(Rule::kLocksOnlyAtProposal)) return std::nullopt;
   for (const KeyWrite& write : mutation.writes) {
     const Intent* lock = open_.LockOn(write.key);
     if (lock == nullptr) continue;
@@ -29,7 +29,7 @@ StatusOr<std::optional<Blocked>> PhaseApplier::FindLock(Mutation& mutation) cons
 StatusOr<Outcome::What> PhaseApplier::Apply(const Prepare& prepare, Mutation& items, Index index) {
   if (const Intent* known = open_.IntentOf(prepare.attempt)) return Prepared{known->vote};
   Expansion appends;
-  if (!IsBroken(AppendRule::kAppliedAtFinish)) {
+  if (!IsBroken(Rule::kAppliedAtFinish)) {
     KVD_ASSIGN_OR_RETURN(appends, ExpandAppends(items, keys_));
   }
   KVD_ASSIGN_OR_RETURN(const auto blocked, FindLock(items));
@@ -87,10 +87,10 @@ Status PhaseApplier::Apply(const Finish& finish, Index index) {
   const std::shared_ptr<const Intent> intent = open_.RemoveIntent(found->vote);
   const bool was_stored = std::erase(unstored_, intent) == 0;
   if (was_stored) Store(intent->vote, std::nullopt);
-  const bool commits = finish.vote == intent->vote ||
-                       (finish.vote != 0 && IsBroken(TransactionRule::kFinishIgnoresVote));
+  const bool commits =
+      finish.vote == intent->vote || (finish.vote != 0 && IsBroken(Rule::kFinishIgnoresVote));
   if (commits) KVD_RETURN_IF_ERROR(WritePrepared(intent->items, index, keys_));
-  if (commits && IsBroken(AppendRule::kAppliedAtFinish)) {
+  if (commits && IsBroken(Rule::kAppliedAtFinish)) {
     Mutation items(intent->items);
     Mutation appends = TakeAppends(items);
     KVD_RETURN_IF_ERROR(Write(appends, index).status());

@@ -9,8 +9,8 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "common/hash.h"
+#include "common/sabotage.h"
 #include "server/partition/history.h"
-#include "server/partition/rules.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
@@ -156,7 +156,7 @@ StatusOr<bool> SnapshotReader::HasTransaction() {
     KVD_ASSIGN_OR_RETURN(auto all, TransactionsIn(*stored_));
     transactions_.emplace(std::make_move_iterator(all.begin()), std::make_move_iterator(all.end()));
   }
-  return !transactions_->empty() && !IsBroken(TransactionRule::kSnapshotWithoutIntents);
+  return !transactions_->empty() && !IsBroken(Rule::kSnapshotWithoutIntents);
 }
 
 StatusOr<bool> SnapshotReader::HasSession() {
@@ -341,7 +341,7 @@ Status SnapshotWriter::AddParts(ChunkContents& chunk, storage::StoreBatch& batch
   if (chunk.end->ledger.empty() && owners_.keys == 0) return audit_.Finish().status();
   KVD_ASSIGN_OR_RETURN(PartLedger sent, PartLedger::Decode(chunk.end->ledger));
   KVD_ASSIGN_OR_RETURN(parts_.emplace().live, audit_.Finish(sent));
-  if (IsBroken(PartsRule::kSnapshotWithoutDrafts)) sent.drafts.clear();
+  if (IsBroken(Rule::kSnapshotWithoutDrafts)) sent.drafts.clear();
   batch.Add(PartLedger{sent.last_id, sent.drafts, owners_}.Note(partition_, generation_));
   return OkStatus();
 }

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/sabotage.h"
 #include "server/partition/command.h"
-#include "server/partition/rules.h"
 
 namespace kvd::partition {
 namespace {
@@ -100,8 +100,8 @@ Status Transactions::Restore(const storage::StoredTransaction& stored) {
 void Transactions::Add(std::shared_ptr<const Intent> intent) {
   for (const KeyWrite& item : intent->items) {
     intent_bytes_ += item.bytes();
-    if (!item.writes() && IsBroken(TransactionRule::kCheckTakesNoLock)) continue;
-    if (item.is_append() && IsBroken(AppendRule::kAppliedAtFinish)) continue;
+    if (!item.writes() && IsBroken(Rule::kCheckTakesNoLock)) continue;
+    if (item.is_append() && IsBroken(Rule::kAppliedAtFinish)) continue;
     locks_.emplace(item.key, Lock{intent.get(), item.writes()});
   }
   const Index vote = intent->vote;

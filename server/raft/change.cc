@@ -3,8 +3,8 @@
 #include <set>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/raft/leader.h"
-#include "server/raft/rules.h"
 
 namespace kvd::raft {
 namespace {
@@ -35,10 +35,10 @@ std::optional<Replica::ChangeRefused> Leader::WhyNot(const Replica::Change& chan
   if (change.if_index != log_.configuration_index()) return ChangeRefused::kOtherConfiguration;
   const bool is_in_progress =
       log_.configuration_index() > log_.commit() || log_.configuration().IsJoint();
-  if (is_in_progress && !IsBroken(RaftRule::kTwoChangesAtOnce))
+  if (is_in_progress && !IsBroken(Rule::kRaftTwoChangesAtOnce))
     return ChangeRefused::kChangeInProgress;
   if (change.voters.empty()) return ChangeRefused::kNoVoters;
-  if (next.IsJoint() && !IsCaughtUp(next) && !IsBroken(RaftRule::kPromoteUnfilled)) {
+  if (next.IsJoint() && !IsCaughtUp(next) && !IsBroken(Rule::kRaftPromoteUnfilled)) {
     return ChangeRefused::kNotCaughtUp;
   }
   return std::nullopt;

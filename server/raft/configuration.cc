@@ -7,7 +7,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "common/bytes.h"
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::raft {
 namespace {
@@ -26,7 +26,7 @@ std::vector<ReplicaDescriptor> WithLearners(const Configuration& configuration) 
 }
 
 bool HasTwoDeciders(const Configuration& configuration) {
-  return configuration.IsJoint() && !IsBroken(RaftRule::kNewMajorityOnly);
+  return configuration.IsJoint() && !IsBroken(Rule::kRaftNewMajorityOnly);
 }
 
 bool IsMajorityOf(const std::vector<ReplicaDescriptor>& members,
@@ -99,14 +99,14 @@ std::vector<ReplicaDescriptor> Configuration::All() const {
 }
 
 bool Configuration::HasMajority(const std::function<bool(ReplicaId)>& yes) const {
-  const bool counts_learners = IsBroken(RaftRule::kLearnerCounted);
+  const bool counts_learners = IsBroken(Rule::kRaftLearnerCounted);
   if (counts_learners && !IsMajorityOf(WithLearners(*this), yes)) return false;
   if (!counts_learners && !IsMajorityOf(voters, yes)) return false;
   return !HasTwoDeciders(*this) || IsMajorityOf(outgoing, yes);
 }
 
 Index Configuration::MajorityIndex(Reached reached) const {
-  const Index index = IsBroken(RaftRule::kLearnerCounted)
+  const Index index = IsBroken(Rule::kRaftLearnerCounted)
                           ? MajorityIndexOf(WithLearners(*this), reached)
                           : MajorityIndexOf(voters, reached);
   return HasTwoDeciders(*this) ? std::min(index, MajorityIndexOf(outgoing, reached)) : index;

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 #include "server/raft/state.h"
 
 namespace kvd::raft {
@@ -81,7 +81,7 @@ void Replica::State::BecomeLeader() {
 void Replica::State::AskVoters(const VoteRequest& request, Term in_term) {
   for (const ReplicaDescriptor& member : configuration().All()) {
     if (member.id == id()) continue;
-    if (!configuration().IsVoter(member.id) && !IsBroken(RaftRule::kLearnerCounted)) continue;
+    if (!configuration().IsVoter(member.id) && !IsBroken(Rule::kRaftLearnerCounted)) continue;
     AskVoter(member, request, in_term);
   }
 }
@@ -99,7 +99,7 @@ void Replica::State::AskVoter(const ReplicaDescriptor& voter, VoteRequest reques
 
 void Replica::State::CountOwnVote() {
   if (!own_vote.has_value()) return;
-  if (!log.durability().IsDone(*own_vote) && !IsBroken(RaftRule::kVoteBeforeSync)) return;
+  if (!log.durability().IsDone(*own_vote) && !IsBroken(Rule::kRaftVoteBeforeSync)) return;
   own_vote.reset();
   ballot.Count(id(), true);
   CountVotes();
@@ -130,7 +130,7 @@ void Replica::State::LearnConfiguration(const VoteRequest& request) {
 void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& message,
                                    NodeId node) {
   const bool covered = log.entries().IsCoveredBy({request.last_index, request.last_term}) ||
-                       IsBroken(RaftRule::kVoteWithoutLogCheck);
+                       IsBroken(Rule::kRaftVoteWithoutLogCheck);
   if (GoesBefore(request, message)) {
     timer.OnWentBefore();
     Send(message.from, node, VoteReply{.pre = true, .granted = false});

@@ -1,7 +1,7 @@
 // The follower role: entries, heartbeats and snapshots. Snapshot data is sent outside this module.
 #include <algorithm>
 
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 #include "server/raft/state.h"
 
 namespace kvd::raft {
@@ -67,7 +67,7 @@ void Replica::State::OnCommitted(Position entry) {
 }
 
 void Replica::State::AcceptUpTo(Index index, ReplicaId to, NodeId node) {
-  const uint64_t number = IsBroken(RaftRule::kAckBeforeSync) ? 0 : log.durability().NumberOf(index);
+  const uint64_t number = IsBroken(Rule::kRaftAckBeforeSync) ? 0 : log.durability().NumberOf(index);
   Send(to, node, AppendReply{.accepted = true, .index = index}, number);
 }
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/check.h"
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::raft {
 
@@ -48,7 +48,7 @@ Index Followers::NeededAfter() const {
 
 std::optional<Index> Followers::PinnedAfter(Instant now) const {
   std::optional<Index> after;
-  if (IsBroken(RaftRule::kTransferPinsNothing)) return after;
+  if (IsBroken(Rule::kRaftTransferPinsNothing)) return after;
   for (const auto& [member, one] : followers_) {
     if (!one.progress.IsPinned(now) || !IsInLog(one.progress)) continue;
     after = std::min(after.value_or(log_.last()), one.progress.needs_after());
@@ -148,7 +148,7 @@ bool Followers::OnAppendReply(const AppendReply& reply, ReplicaId from, Instant 
   WantToSend();
   if (!reply.accepted) {
     const Position agreed = log.LastWithin({reply.hint_index, reply.hint_term});
-    progress.Rejected(reply.index, IsBroken(RaftRule::kSnapshotWithoutProbe) ? 0 : agreed.index);
+    progress.Rejected(reply.index, IsBroken(Rule::kRaftSnapshotWithoutProbe) ? 0 : agreed.index);
     return false;
   }
   if (progress.Accepted(reply.index, log.first()) && progress.IsPinned(now)) {

@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::raft {
 
@@ -71,7 +71,7 @@ std::variant<Replica::Proposed, Replica::Refused> Leader::Propose(std::string pa
 
 Index Leader::MatchOf(ReplicaId member) const {
   if (member == options_.self.id) {
-    return IsBroken(RaftRule::kAckBeforeSync) ? log_.last() : log_.durability().durable();
+    return IsBroken(Rule::kRaftAckBeforeSync) ? log_.last() : log_.durability().durable();
   }
   const Progress* progress = followers_.Find(member);
   return progress == nullptr ? 0 : progress->match();
@@ -81,7 +81,7 @@ bool Leader::CommitByCounting() {
   const Index counted = log_.configuration().MajorityIndex(
       [this](const ReplicaDescriptor& member) { return MatchOf(member.id); });
   if (counted <= log_.commit()) return true;
-  if (log_.entries().TermAt(counted) != term_ && !IsBroken(RaftRule::kCommitOldTermByCounting)) {
+  if (log_.entries().TermAt(counted) != term_ && !IsBroken(Rule::kRaftCommitOldTermByCounting)) {
     return true;
   }
   for (Index i = log_.commit() + 1; i <= counted; ++i) {
@@ -107,7 +107,7 @@ bool Leader::AfterCommit() {
 }
 
 void Leader::Read(ReadId read) {
-  if (IsBroken(RaftRule::kReadWithoutConfirmation)) {
+  if (IsBroken(Rule::kRaftReadWithoutConfirmation)) {
     outcomes_.confirmed.push_back({read, log_.commit()});
     return;
   }
@@ -118,7 +118,7 @@ void Leader::Read(ReadId read) {
 }
 
 std::optional<Index> Leader::ReadIndexIf(Replica::IsInTerm is_in_term) const {
-  if (IsBroken(RaftRule::kReadWithoutConfirmation)) return log_.commit();
+  if (IsBroken(Rule::kRaftReadWithoutConfirmation)) return log_.commit();
   const auto counts = [&](const ReplicaDescriptor& member) -> Index {
     return member.id == options_.self.id || is_in_term(member) ? 1 : 0;
   };

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/check.h"
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::raft {
 namespace {
@@ -78,7 +78,7 @@ void LocalLog::TruncateFrom(Index from) {
   entries_.TruncateFrom(from);
   durability_.TruncateFrom(from);
   if (configurations_.index() >= from) configurations_.TruncateFrom(from);
-  handed_out_ = std::min(handed_out_, from - 1);  // Matters only if a test breaks a RaftRule.
+  handed_out_ = std::min(handed_out_, from - 1);  // Matters only if a test breaks a rule.
 }
 
 void LocalLog::CommitTo(Index index) {
@@ -96,7 +96,7 @@ void LocalLog::ApplySoon() {
 // installed, because entries that the snapshot replaces must not be applied after it.
 Index LocalLog::HandOutLimit(bool is_follower) const {
   if (IsInstalling()) return handed_out_;
-  const Index decided = IsBroken(RaftRule::kApplyBeforeCommit) ? last() : commit_;
+  const Index decided = IsBroken(Rule::kRaftApplyBeforeCommit) ? last() : commit_;
   const Index limit = std::min(decided, durability_.durable());
   const bool waits = is_follower && handed_out_ >= std::min(limit, apply_now_) &&
                      limit < handed_out_ + options_.applied_together;
@@ -122,7 +122,7 @@ Write LocalLog::TakeWrite(const storage::HardState& hard_state) {
 }
 
 void LocalLog::OnApplied(Index index) {
-  KVD_CHECK(index <= handed_out_ || IsBroken(RaftRule::kApplyBeforeCommit),
+  KVD_CHECK(index <= handed_out_ || IsBroken(Rule::kRaftApplyBeforeCommit),
             "only what was handed out can be applied");
   entries_.Applied(std::min(index, last()));
 }

@@ -5,7 +5,7 @@
 
 #include "common/check.h"
 #include "common/cpu_cache.h"
-#include "server/raft/rules.h"
+#include "common/sabotage.h"
 #include "server/raft/state.h"
 
 namespace kvd::raft {
@@ -48,7 +48,7 @@ void Replica::State::Step(const Message& message, NodeId node) {
     LearnConfiguration(*request);
   }
   if (const auto* reply = std::get_if<BeatReply>(&message.body);
-      reply != nullptr && leadership && IsBroken(RaftRule::kConfirmationAcrossTerms)) {
+      reply != nullptr && leadership && IsBroken(Rule::kRaftConfirmationAcrossTerms)) {
     leadership->OnBeatReply(*reply, message.from);
   }
   if (message.term > term) return StepHigherTerm(message, node);
@@ -149,7 +149,7 @@ void Replica::State::Send(ReplicaId to, NodeId node, decltype(Message::body) bod
 void Replica::State::SendInTerm(Term in_term, ReplicaId to, NodeId node,
                                 decltype(Message::body) body, uint64_t number) {
   Outgoing outgoing{node, {.from = id(), .to = to, .term = in_term, .body = std::move(body)}};
-  if (!IsBroken(RaftRule::kVoteBeforeSync)) {
+  if (!IsBroken(Rule::kRaftVoteBeforeSync)) {
     number = std::max(number, log.durability().HardStateNumber());
   }
   if (log.durability().IsDone(number)) {
@@ -272,7 +272,7 @@ Lag Replica::LagOn(NodeId node) const {
 
 std::optional<Index> Replica::NeededAfter() const {
   if (state_->leadership) return state_->leadership->followers().NeededAfter();
-  return IsBroken(RaftRule::kOnlyLeaderRetains) ? std::nullopt : state_->log.NeededAfter();
+  return IsBroken(Rule::kRaftOnlyLeaderRetains) ? std::nullopt : state_->log.NeededAfter();
 }
 
 std::optional<Index> Replica::PinnedAfter(Instant now) const {

@@ -4,7 +4,7 @@
 // for data. Implements PreVote, check-quorum, pipelined appends, joint consensus with learners,
 // snapshots, leadership transfer and ReadIndex.
 //
-// Safety rules (rules.h lets tests break them one at a time):
+// Safety rules (common/sabotage.h lets tests break them one at a time):
 //   - term, vote and entries are durable before any message that reports them is released;
 //   - a leader counts itself only for entries that are durable on its own disk;
 //   - only entries of the leader's own term commit by counting replicas;

@@ -21,7 +21,7 @@ kvd_module(server/resp
           rounds/frozen_keys.cc rounds/long_reply.cc
           rounds/group_commit.cc rounds/key_reader.cc rounds/recent_commits.cc
           rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recurring_keys.cc
-          rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc rounds/rules.cc
+          rounds/round.cc rounds/round_commit.cc rounds/round_execute.cc
           rounds/reservation.cc rounds/scheduler.cc rounds/settler.cc rounds/staging.cc
           scripts/bit_library.cc scripts/code_cache.cc scripts/json_decoder.cc
           scripts/json_encoder.cc scripts/json_library.cc scripts/listing.cc scripts/lua_stack.cc
@@ -46,6 +46,3 @@ kvd_module(server/resp
        kvd::security absl::any_invocable absl::btree absl::flat_hash_map absl::synchronization
   PRIVATE kvd::machine absl::flat_hash_set absl::int128 absl::strings fmt::fmt
           OpenSSL::Crypto OpenSSL::SSL PkgConfig::LUA)
-
-# An object of its own, so that the linker leaves it out of the simulator.
-set_source_files_properties(rounds/rules.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

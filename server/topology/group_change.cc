@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/check.h"
-#include "server/topology/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::topology {
 namespace {
@@ -191,7 +191,7 @@ std::optional<Obstacle> CheckRemoval(const GroupReport& report, const Members& v
   const auto stays = [&](const Voter& one) {
     return std::ranges::find(voters, one) != voters.end();
   };
-  if (std::ranges::all_of(before, stays) || IsBroken(TopologyRule::kTrustWhoLives)) {
+  if (std::ranges::all_of(before, stays) || IsBroken(Rule::kTopologyTrustWhoLives)) {
     return std::nullopt;
   }
   const size_t majority = voters.size() / 2 + 1;

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "common/phrases.h"
-#include "server/topology/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::topology {
 namespace {
@@ -39,7 +39,7 @@ bool HasArrived(const Topology& topology, const Reports& reports, NodeId node) {
 }
 
 bool HasGone(const Topology& topology, const Reports& reports, NodeId node) {
-  if (IsBroken(TopologyRule::kRemoveWhoCounts)) return true;
+  if (IsBroken(Rule::kTopologyRemoveWhoCounts)) return true;
   return ForAllGroups(topology, reports, [node](const auto& desired, const GroupReport* report) {
     return !IsOn(desired, node) && IsGone(report, node);
   });

@@ -1,29 +1,9 @@
-# Two modules once more, in a build whose rules can be broken (rules.h of each). Their objects come before
-# the modules' own libraries, of which nothing is left to be wanted then.
-set(breakable "")
-foreach(module raft topology)
-  get_target_property(sources kvd_server_${module} SOURCES)
-  get_target_property(libraries kvd_server_${module} LINK_LIBRARIES)
-  string(TOUPPER KVD_${module}_BREAKABLE switch)
-  add_library(kvd_simulation_${module} OBJECT EXCLUDE_FROM_ALL ${sources})
-  target_compile_definitions(kvd_simulation_${module} PRIVATE ${switch})
-  target_compile_options(kvd_simulation_${module} PRIVATE -fno-exceptions)
-  target_link_libraries(kvd_simulation_${module} PRIVATE ${libraries})
-  list(APPEND breakable $<TARGET_OBJECTS:kvd_simulation_${module}>)
-endforeach()
-
-# The engine of the C++ client, also breakable, and without the gRPC that kvd::client would bring.
-file(GLOB engine CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/engine/*.cc)
-add_library(kvd_simulation_engine STATIC EXCLUDE_FROM_ALL ${engine}
-  ${PROJECT_SOURCE_DIR}/client/api/request_id.cc)
-target_compile_definitions(kvd_simulation_engine PUBLIC KVD_ENGINE_BREAKABLE)
-target_compile_options(kvd_simulation_engine PRIVATE -fno-exceptions ${KVD_COOL})
-target_link_libraries(kvd_simulation_engine
-  PUBLIC kvd::common kvd::config absl::flat_hash_map
-  PRIVATE fmt::fmt kvd_options)
+# Lets the simulator and unit tests break a rule of common/sabotage.h.
+add_library(kvd_broken_rule STATIC broken_rule.cc)
+target_link_libraries(kvd_broken_rule PUBLIC kvd::common PRIVATE kvd_options)
 
 add_library(kvd_simulation STATIC
-  leftovers.cc oracle.cc simulation.cc sweep.cc wholeness.cc
+  leftovers.cc oracle.cc sabotages.cc simulation.cc sweep.cc wholeness.cc
   actors/clients.cc actors/editors.cc actors/expiring_keys.cc actors/named_read.cc actors/nemesis.cc actors/operator.cc actors/revoker.cc
   actors/overload.cc actors/promoter.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
   actors/bit_rot.cc actors/time_travel.cc actors/trials.cc actors/value_cache.cc actors/watchers.cc
@@ -40,17 +20,16 @@ add_library(kvd_simulation STATIC
   world/bulk_lane.cc world/disk.cc world/links.cc world/network.cc world/recovery.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 add_library(kvd::simulation ALIAS kvd_simulation)
-target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COOL})
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::resp kvd::storage kvd::topology
          kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
-  PRIVATE kvd_simulation_engine kvd_options)
+  PRIVATE kvd::client kvd_broken_rule absl::flat_hash_map kvd_options)
 if(NOT KVD_SANITIZE)  # A run spends a fifth of its time in the C library's allocator.
   target_link_libraries(kvd_simulation PUBLIC ${KVD_TCMALLOC})
 endif()
 
-add_executable(kvsim main.cc ${breakable})
+add_executable(kvsim main.cc)
 target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_options)
 target_compile_options(kvsim PRIVATE -O0)  # The time of a run is spent in the libraries.
 kvd_build_for_long_tests(kvsim)
@@ -60,9 +39,16 @@ kvd_test(simulation_test SEPARATE
           event_logs/log_history_test.cc world/links_test.cc simulation_test.cc
   DEPS kvd_simulation
   LONG Further/*)
-kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)
 
-kvd_link_first(simulation_test node driver raft storage topology simulation)
-foreach(program kvsim sabotage_test)
-  kvd_link_first(${program} node driver storage simulation)
+kvd_test_program(sabotage_test SOURCES sabotage_test.cc DEPS kvd_simulation)
+set_target_properties(sabotage_test PROPERTIES EXCLUDE_FROM_ALL ON)
+gtest_discover_tests(sabotage_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 600
+  PROPERTIES TIMEOUT 86400 LABELS sabotage)
+# Until the program is built, ctest lists one failing test in its place, which needs the label too.
+file(CONFIGURE OUTPUT not_built.cmake
+  CONTENT "set_tests_properties(sabotage_test_NOT_BUILT PROPERTIES LABELS sabotage)\n")
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/not_built.cmake)
+
+foreach(program kvsim sabotage_test simulation_test)
+  kvd_link_first(${program} node driver raft storage topology simulation)
 endforeach()

@@ -89,12 +89,12 @@ int main(int argc, char** argv) {
     return kBadUsage;
   }
   if (!sabotage.empty()) {
-    const auto parsed = ParseSabotage(sabotage);
-    if (!parsed) {
-      std::fprintf(stderr, "kvsim: unknown sabotage %s\n", sabotage.c_str());
+    options.sabotage = FindSabotage(sabotage);
+    if (options.sabotage == nullptr) {
+      std::fprintf(stderr, "kvsim: unknown sabotage %s; tests/simulation/sabotages.cc lists them\n",
+                   sabotage.c_str());
       return kBadUsage;
     }
-    options.sabotage = *parsed;
   }
   return Report(Sweep(options), options);
 }

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "common/sabotage.h"
+
 namespace kvd::simulation {
 namespace {
 
@@ -75,7 +77,7 @@ void Oracle::Hear(const node::StepAnswer& answer) {
 void Oracle::Decide(PartitionId partition) {
   const auto report = reports_.find(partition);
   if (report == reports_.end()) return;
-  const bool waits = around_.sabotage != Sabotage::kRaftTwoChangesAtOnce;
+  const bool waits = !IsBroken(Rule::kRaftTwoChangesAtOnce);
   if (waits && !report->second.settled) return;
   Goal& goal = goals_[partition];
   if (goal.until <= around_.world.now()) DrawGoal(report->second, goal);

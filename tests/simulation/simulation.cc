@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +30,7 @@
 #include "tests/simulation/actors/transactors.h"
 #include "tests/simulation/actors/trials.h"
 #include "tests/simulation/actors/watchers.h"
+#include "tests/simulation/broken_rule.h"
 #include "tests/simulation/event_logs/log_clients.h"
 #include "tests/simulation/leftovers.h"
 #include "tests/simulation/machine/machine.h"
@@ -52,49 +54,12 @@ std::string PeerAddressOf(const std::string& name) {
   return name + ".test:7401";
 }
 
-// Some rules matter only under a fault that few seeds would draw.
-std::string_view FaultFor(const RunOptions& options) {
-  switch (options.sabotage) {
-    case Sabotage::kTrustSlowClock:
-      return "wrong-clocks";
-    case Sabotage::kReadyBeforeSnapshots:
-    case Sabotage::kReadyWithCutLink:
-      return "readiness";
-    case Sabotage::kAssumeNeighbours:
-      return "distance";
-    case Sabotage::kLockedKeyExpires:
-    case Sabotage::kHoldSkipsCatchUp:
-    case Sabotage::kLookupIgnoresExpiry:
-      return "expiry";
-    case Sabotage::kRenewBase:
-      return "aged";
-    case Sabotage::kReaderIgnoresGate:
-      return "slow-disks,hangs";
-    case Sabotage::kOnlyLogsStall:
-      return "hangs";
-    case Sabotage::kRenewUnverified:
-    case Sabotage::kRenewOutOfTurn:
-    case Sabotage::kFitnessOfNodesOnly:
-    case Sabotage::kForgetOutvoted:
-    case Sabotage::kTopologyTrustWhoLives:
-      return "damage";
-    default:
-      return options.fault;
-  }
+Workload WorkloadOf(const RunOptions& options) {
+  return options.sabotage != nullptr ? options.sabotage->workload : Workload();
 }
 
 bool HasRedis(const RunOptions& options) {
-  return options.has_redis || SabotageName(options.sabotage).starts_with("redis-");
-}
-
-bool BreaksRanges(const RunOptions& options) {
-  return options.sabotage >= Sabotage::kNewKeyPassesHold &&
-         options.sabotage <= Sabotage::kUpdateIgnoresMoment;
-}
-
-bool BreaksAppends(const RunOptions& options) {
-  return options.sabotage >= Sabotage::kAppliedAtFinish &&
-         options.sabotage <= Sabotage::kReaderSkipsLostEvents;
+  return options.has_redis || WorkloadOf(options).redis;
 }
 
 // The rules of ranges and appends matter when many requests meet, so no fault may hold them all up
@@ -112,54 +77,43 @@ void LetRequestsMeet(Swarm& swarm) {
 
 // These are not drawn with the rest, which is as it was before there were any: so that seeds stay.
 Swarm SwarmFor(const RunOptions& options, Random& random) {
+  const Workload needs = WorkloadOf(options);
+  const bool draws_all = options.sabotage == nullptr;
   Swarm swarm = DrawSwarm(random, {.seed = options.seed,
                                    .nemesis = options.nemesis,
-                                   .fault = FaultFor(options),
+                                   .fault = needs.fault.empty() ? options.fault : needs.fault,
                                    .is_long = options.is_long,
-                                   .spares_data = options.sabotage != Sabotage::kNone});
+                                   .spares_data = !draws_all});
+  swarm.is_sabotaged = !draws_all;
   if (options.seed % 4 == 0) swarm.max_shards = options.seed % 8 == 0 ? 8 : 3;
   if (options.max_shards != 0) swarm.max_shards = options.max_shards;
-  // A sabotage gets only the features that it needs, which keeps the search for its seed short.
-  const bool draws_all = options.sabotage == Sabotage::kNone;
-  swarm.scans_snapshots =
-      (draws_all && options.seed % 11 >= 9) || options.sabotage == Sabotage::kReadPastSnapshot;
+  swarm.scans_snapshots = (draws_all && options.seed % 11 >= 9) || needs.snapshot_scans;
   swarm.pauses_heartbeats = draws_all && options.seed % 7 == 0;
   if (draws_all && options.seed % 19 < 6) swarm.bulk_bytes = 8U << (options.seed % 19);
-  swarm.watches =
-      (draws_all && options.seed % 3 != 2) || options.sabotage == Sabotage::kUpdateIgnoresMoment ||
-      options.sabotage == Sabotage::kCatchUpMissesEvents ||
-      (options.sabotage >= Sabotage::kLoseChange && options.sabotage <= Sabotage::kCatchUpTooSoon);
+  swarm.watches = (draws_all && options.seed % 3 != 2) || needs.watches;
   if (swarm.watches && options.seed % 9 < 3) swarm.recent_event_bytes = 2000;
-  const bool breaks_transactions = options.sabotage >= Sabotage::kFinishIgnoresVote &&
-                                   options.sabotage <= Sabotage::kCutOmitsIntents;
-  swarm.transacts = draws_all || breaks_transactions;
-  const bool breaks_parts = options.sabotage >= Sabotage::kPutLeavesParts &&
-                            options.sabotage <= Sabotage::kDifferenceOmitsRemovals;
-  swarm.has_parts = (draws_all && options.seed % 13 >= 6) || breaks_parts;
+  swarm.transacts = draws_all || needs.transactions;
+  swarm.has_parts = (draws_all && options.seed % 13 >= 6) || needs.parts;
   swarm.stages_parts = draws_all && options.seed % 3 == 1;
   swarm.draft_ms = 100U << (options.seed % 17 % 7);
-  const bool breaks_ranges = BreaksRanges(options);
   if (draws_all && options.has_bank) swarm.bank_operations = options.is_long ? 600 : 60;
-  if (breaks_ranges) swarm.bank_operations = 600;
+  if (needs.ranges) swarm.bank_operations = 600;
   const bool draws_bank = draws_all && options.has_bank;
-  swarm.renews_leases =
-      (draws_bank && options.seed % 19 < 10) || options.sabotage == Sabotage::kStampWithoutValues;
+  swarm.renews_leases = (draws_bank && options.seed % 19 < 10) || needs.leases;
   swarm.reserves_ranges = draws_bank && options.seed % 23 < 10;
-  const bool breaks_appends = BreaksAppends(options);
   if (draws_bank && options.seed % 7 < 5) swarm.log_operations = options.is_long ? 600 : 80;
-  if (breaks_appends) swarm.log_operations = 400;
+  if (needs.appends) swarm.log_operations = 400;
   if (draws_bank && options.seed % 29 < 24) swarm.engine_operations = options.is_long ? 900 : 90;
-  if (SabotageName(options.sabotage).starts_with("engine-")) swarm.engine_operations = 600;
-  if (breaks_ranges || breaks_appends) LetRequestsMeet(swarm);
-  swarm.reads_atomic_pages = draws_all || (options.sabotage >= Sabotage::kBoundIgnoresVersions &&
-                                           options.sabotage <= Sabotage::kReaderNotesBounds);
-  swarm.reads_named_keys = draws_all || SabotageName(options.sabotage).starts_with("lookup-");
-  if ((draws_all && options.seed % 2 == 1) || breaks_transactions || breaks_parts ||
-      breaks_ranges || breaks_appends) {
+  if (needs.engines) swarm.engine_operations = 600;
+  if (needs.ranges || needs.appends) LetRequestsMeet(swarm);
+  swarm.reads_atomic_pages = draws_all || needs.atomic_pages;
+  swarm.reads_named_keys = draws_all || needs.named_keys;
+  if ((draws_all && options.seed % 2 == 1) || needs.transactions || needs.parts || needs.ranges ||
+      needs.appends) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
     swarm.stalls_transactions = options.seed % 8 < 4;
   }
-  swarm.begins_old = options.seed % 5 == 1 && !breaks_appends;
+  swarm.begins_old = options.seed % 5 == 1 && !needs.appends;
   swarm.reused_ppm = swarm.is_aged() ? 0 : 100'000;  // A forgotten id may be used again.
   if (HasRedis(options)) {
     // These actors expect only their own keys.
@@ -185,7 +139,6 @@ class Simulation {
         swarm_(SwarmFor(options, world_.random())),
         network_(world_, swarm_),
         links_(world_, network_, swarm_) {
-    Break(options.sabotage);
     for (uint32_t i = 0; i < swarm_.nodes + swarm_.spares; ++i) AddMachine(i);
     std::vector<std::string> names;
     for (const auto& machine : machines_) names.push_back(machine->name());
@@ -209,7 +162,7 @@ class Simulation {
     editors_.Finish();
     scanner_.Mirror();
     watchers_.Finish();
-    if (BreaksRanges(options_) || BreaksAppends(options_)) return Judge();
+    if (WorkloadOf(options_).ranges || WorkloadOf(options_).appends) return Judge();
     UnderTrial();
     TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
     Revoker(around_, machines_, options_.seed).Run([this] { Recover(); });
@@ -469,8 +422,8 @@ class Simulation {
   Consensus consensus_{world_, truth_};
   CatchUpRules catch_up_{world_, swarm_, consensus_};
   Ledger ledger_{world_, consensus_};
-  Surroundings around_{world_,  swarm_, options_.sabotage, network_, links_,
-                       ledger_, truth_, consensus_,        clocks_,  catch_up_};
+  Surroundings around_{world_, swarm_,     network_, links_,   ledger_,
+                       truth_, consensus_, clocks_,  catch_up_};
   std::vector<std::unique_ptr<Machine>> machines_;
   Clients clients_{around_, machines_};
   Scanner scanner_{around_, machines_, options_.seed};
@@ -494,6 +447,8 @@ class Simulation {
 }  // namespace
 
 RunReport Run(const RunOptions& options) {
+  const BrokenRule broken(options.sabotage != nullptr ? std::optional(options.sabotage->rule)
+                                                      : std::nullopt);
   return Simulation(options).Run();
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string_view>
 
+#include "tests/simulation/sabotages.h"
 #include "tests/simulation/world/swarm.h"
 #include "tests/simulation/world/world.h"
 
@@ -21,7 +22,7 @@ struct RunOptions {
   bool has_redis = false;       // Clients of the Redis port. Its sabotages imply them.
   bool has_bank = true;         // False also leaves out event logs and engines, for older seeds.
   uint32_t max_shards = 0;      // 0: the seed decides.
-  Sabotage sabotage = Sabotage::kNone;
+  const Sabotage* sabotage = nullptr;
   bool prints_trace = false;
 
   // Shows how far the run is, to a process that may have to tell of its crash.

@@ -196,9 +196,7 @@ std::string Line(const SeedFailure& failure, const SweepOptions& options) {
   if (options.has_redis) how += " --redis";
   if (!options.has_bank) how += " --no-bank";
   if (options.max_shards != 0) how += fmt::format(" --shards={}", options.max_shards);
-  if (options.sabotage != Sabotage::kNone) {
-    how += fmt::format(" --sabotage={}", SabotageName(options.sabotage));
-  }
+  if (options.sabotage != nullptr) how += fmt::format(" --sabotage={}", options.sabotage->name);
   return fmt::format("kvsim --seed={}{} failed: {} at {}", failure.seed, how, failure.failure.what,
                      ForPeople(failure.failure.at));
 }

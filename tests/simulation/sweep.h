@@ -21,7 +21,7 @@ struct SweepOptions {
   bool has_redis = false;
   bool has_bank = true;
   uint32_t max_shards = 0;
-  Sabotage sabotage = Sabotage::kNone;
+  const Sabotage* sabotage = nullptr;
   bool prints_trace = false;
   bool stops_at_first = false;
 };

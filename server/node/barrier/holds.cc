@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/check.h"
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
@@ -22,8 +22,7 @@ const Hold& HoldOf(const Request& request) {
 }
 
 bool IsIntact(const Claim& claim) {
-  return !claim.is_broken ||
-         partition::IsBroken(partition::TransactionRule::kReservationNeverBreaks);
+  return !claim.is_broken || IsBroken(Rule::kReservationNeverBreaks);
 }
 
 }  // namespace
@@ -173,13 +172,13 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
       claim != nullptr &&
       ((IsIntact(*claim) &&
         !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition))) ||
-       partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant));
+       IsBroken(Rule::kReleaseIgnoresGrant));
   if (is_unbroken && snapshot != 0 && claim != nullptr && claim->opened)
     shard_.cuts.KeepOfSnapshot(snapshot, partition, claim->opened);
   const bool has_mark = claim != nullptr && snapshot != 0 && claim->mark.has_value();
   const Index mark = has_mark ? *claim->mark : 0;  // Cancel() destroys the claim.
   const bool skips_confirmation = claim != nullptr && claim->kind == Claim::Kind::kRangeHold &&
-                                  partition::IsBroken(partition::RangeRule::kReleaseUnconfirmed);
+                                  IsBroken(Rule::kReleaseUnconfirmed);
   if (!keeps) {
     Cancel(partition, age, spares_reservations);
   } else if (claim != nullptr) {
@@ -207,8 +206,7 @@ Claim* Holds::FindReleased(PartitionId partition, const Release& release) const 
   std::ranges::reverse(newest_first);
   for (const Ticket hold : newest_first) {
     if (release.grant == Grant{shard_.TermOf(partition), hold.value} ||
-        partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant) ||
-        partition::IsBroken(partition::RangeRule::kHoldFiles)) {
+        IsBroken(Rule::kReleaseIgnoresGrant) || IsBroken(Rule::kHoldFiles)) {
       return shard_.locks.Find(partition, {release.age, hold});
     }
   }

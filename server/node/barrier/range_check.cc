@@ -3,20 +3,17 @@
 #include <cstddef>
 #include <utility>
 
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
 
-using partition::IsBroken;
-using partition::RangeRule;
-
 bool IsAsExpected(const RangeCheck& check, PartitionId partition, const RangeDigest& found) {
   const auto known = check.expected.find(partition);
   const RangeDigest expected = known != check.expected.end() ? known->second : RangeDigest();
-  return (found.keys == expected.keys || IsBroken(RangeRule::kStampWithoutCount)) &&
-         (found.highest == expected.highest || IsBroken(RangeRule::kStampWithoutVersion)) &&
-         (found.values == expected.values || IsBroken(RangeRule::kStampWithoutValues));
+  return (found.keys == expected.keys || IsBroken(Rule::kStampWithoutCount)) &&
+         (found.highest == expected.highest || IsBroken(Rule::kStampWithoutVersion)) &&
+         (found.values == expected.values || IsBroken(Rule::kStampWithoutValues));
 }
 
 }  // namespace
@@ -32,8 +29,7 @@ RangeCheckPurpose::RangeCheckPurpose(const ShardParts& shard, std::span<const Ra
 }
 
 bool RangeCheckPurpose::NeedsRelease() const {
-  return (RangePurpose::NeedsRelease() || has_reservation_) &&
-         !IsBroken(RangeRule::kCheckWithoutMoment);
+  return (RangePurpose::NeedsRelease() || has_reservation_) && !IsBroken(Rule::kCheckWithoutMoment);
 }
 
 void RangeCheckPurpose::BeginRound(uint32_t /*round*/) {

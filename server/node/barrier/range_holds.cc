@@ -6,13 +6,10 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
-
-using partition::IsBroken;
-using partition::RangeRule;
 
 const RangeHold& RangeHoldOf(const Request& request) {
   return std::get<RangeHold>(std::get<Errand>(request.operation).step);
@@ -29,7 +26,7 @@ void RangeHolds::OnHold(Ticket ticket, Request& request) {
   const bool reserves = hold.purpose == HoldPurpose::kReservation;
   if (request.awaited_expiry == 0) request.awaited_expiry = shard_.expiry.Now(partition);
   if (!reserves && shard_.expiry.IsBehind(partition, request.awaited_expiry) &&
-      !IsBroken(RangeRule::kHoldSkipsCatchUp)) {
+      !IsBroken(Rule::kHoldSkipsCatchUp)) {
     shard_.expiry.CatchUp(partition, request.awaited_expiry);
     return shard_.router.Wait(ticket, shard_.context.now);
   }
@@ -141,7 +138,7 @@ void RangeHolds::SumUp(Reading& reading, const ScanPage& page) const {
     AddToDigest(entry, reading.hold.ranges[reading.range].compares_values,
                 part.digests[reading.range]);
     ++reading.keys;
-    if (entry.expires_at == 0 || IsBroken(RangeRule::kCheckIgnoresExpiry)) continue;
+    if (entry.expires_at == 0 || IsBroken(Rule::kCheckIgnoresExpiry)) continue;
     bool is_locked = false;
     shard_.locks.Of(partition).ForEachInTheWay(entry.key, true, [&](const auto& intent) {
       is_locked = is_locked || intent.attempt == reading.hold.attempt;

@@ -4,7 +4,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 
@@ -28,7 +28,7 @@ void SnapshotPurpose::BeginRound(uint32_t round) {
   if (!NeedsRelease()) return;
   ByteWriter name;
   name.Integers(shard_.context.incarnation.nonce, age().stamp, age().shard,
-                partition::IsBroken(partition::RangeRule::kRoundsShareAName) ? 0 : round);
+                IsBroken(Rule::kRoundsShareAName) ? 0 : round);
   id_ = Hash64(name.bytes()) | 1U;
 }
 
@@ -43,7 +43,7 @@ Errand SnapshotPurpose::ReleaseRequest(PartitionId partition, Grant grant, bool 
 }
 
 void SnapshotPurpose::DiscardRound() {
-  if (id_ && !partition::IsBroken(partition::RangeRule::kRoundsShareAName)) {
+  if (id_ && !IsBroken(Rule::kRoundsShareAName)) {
     shard_.cuts.Release(*id_);
   }
 }

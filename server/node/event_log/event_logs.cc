@@ -11,8 +11,8 @@
 
 #include "common/bytes.h"
 #include "common/event_log.h"
+#include "common/sabotage.h"
 #include "server/node/requests/refusals.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -146,8 +146,7 @@ void EventLogs::OnEvents(Ticket ticket, ScanPage scanned, uint64_t last) {
     return ReadFrom(ticket, {KeyOfScanToken(scanned.next), EventRange(read.log, 1, last).end},
                     last);
   }
-  if (read.after && page.first != *read.after + 1 &&
-      !partition::IsBroken(partition::AppendRule::kReaderSkipsLostEvents)) {
+  if (read.after && page.first != *read.after + 1 && !IsBroken(Rule::kReaderSkipsLostEvents)) {
     return shard_.router.Finish(ticket, EventsAreGone(read, page.first, last));
   }
   if (large_first != nullptr) return shard_.router.Finish(ticket, EventHasParts(*large_first));

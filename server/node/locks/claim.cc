@@ -4,7 +4,7 @@
 
 #include "common/event_log.h"
 #include "common/reserved_keys.h"
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
@@ -13,7 +13,7 @@ namespace {
 bool WritesIn(const Claim& writer, const Claim& reader) {
   const bool is_scan = reader.kind == Claim::Kind::kScan;
   if (is_scan ? writer.kind != Claim::Kind::kPrepare : writer.is_draft) return false;
-  if (!is_scan && partition::IsBroken(partition::RangeRule::kNewKeyPassesHold)) return false;
+  if (!is_scan && IsBroken(Rule::kNewKeyPassesHold)) return false;
   return std::ranges::any_of(writer.keys, [&](const Claim::Key& one) {
     const auto has_key = [&](const KeyRange& range) { return range.Contains(one.key); };
     return one.writes && (is_scan || !IsMessageKey(one.key)) &&
@@ -43,7 +43,7 @@ Claim Claim::Of(Kind kind, std::span<const KeyWrite> items) {
     claim.keys.push_back({item.key, item.writes() || claim.reserves()});
     claim.bytes += item.bytes();
     if (item.action == KeyWrite::Action::kDraft) claim.is_draft = true;
-    if (item.is_append() && !partition::IsBroken(partition::AppendRule::kEventsAreNotClaimed)) {
+    if (item.is_append() && !IsBroken(Rule::kEventsAreNotClaimed)) {
       claim.logs.push_back(item.key);
     }
   }

@@ -7,8 +7,8 @@
 
 #include "common/check.h"
 #include "common/reserved_keys.h"
+#include "common/sabotage.h"
 #include "server/node/core/shard.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -215,8 +215,7 @@ void LockTable::Renew(Claim& claim) const {
   claim.until =
       claim.is_firm ? context_.now + longest : std::min(claim.until, claim.since + longest);
   claim.kept_until = claim.until + lapse();  // Or its age could begin anew before the next is done.
-  if (partition::IsBroken(partition::TransactionRule::kReservationNeverLapses))
-    claim.until = Instant::max();
+  if (IsBroken(Rule::kReservationNeverLapses)) claim.until = Instant::max();
 }
 
 void LockTable::BreakReservation(PartitionId partition, const Age& age) {
@@ -405,8 +404,7 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
     if (is_passed) return;
     meets = true;
     requests_.Find(place.second)->awaited_home = intent.attempt.home;
-    if (claim.kind == Claim::Kind::kWrite &&
-        partition::IsBroken(partition::TransactionRule::kBatchAsksNobody)) {
+    if (claim.kind == Claim::Kind::kWrite && IsBroken(Rule::kBatchAsksNobody)) {
       return;
     }
     // Only an overdue writer gets ahead of a reservation that has waited so long.
@@ -418,7 +416,7 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
   const partition::Transactions& open = partition.open;
   for (const auto& [key, writes] : claim.keys) open.ForEachInTheWay(key, writes, meet);
   const bool holds_ranges = claim.kind == Claim::Kind::kRangeHold;
-  if (holds_ranges && partition::IsBroken(partition::RangeRule::kHoldIgnoresIntents)) return false;
+  if (holds_ranges && IsBroken(Rule::kHoldIgnoresIntents)) return false;
   const auto meet_key = [&](std::string_view key, const partition::Intent& intent) {
     if (!holds_ranges || !IsMessageKey(key)) meet(intent);
   };
@@ -436,8 +434,7 @@ bool LockTable::Grant(PartitionId id, Partition& partition, const Age& age, Clai
   const LocalReplica& replica = *replicas_->Get(id);
   if (claim.state == Claim::State::kWaiting) claim.barrier = replica.raft().last();
   claim.state = Claim::State::kDraining;
-  if (claim.kind == Claim::Kind::kRangeHold &&
-      partition::IsBroken(partition::RangeRule::kHoldSkipsDrain)) {
+  if (claim.kind == Claim::Kind::kRangeHold && IsBroken(Rule::kHoldSkipsDrain)) {
     claim.barrier = 0;
   }
   if (replica.applied() < claim.barrier) return false;

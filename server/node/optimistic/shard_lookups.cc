@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <iterator>
 
+#include "common/sabotage.h"
 #include "server/node/core/shard.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
-
-using partition::LookupRule;
 
 // The most jobs that one lookup has in the store. It bounds what is read in vain if the values turn
 // out to be too large.
@@ -72,7 +70,7 @@ void ShardLookups::OnConfirmed(const Confirmation& confirmed) {
   const auto at = running_.find(confirmed.number);
   if (at == running_.end()) return;
   if (confirmed.has_failed || !confirmed.elsewhere.empty()) return End(at, Outcome::kNeedsOwners);
-  if (IsBroken(LookupRule::kNotesOwnBounds)) {
+  if (IsBroken(Rule::kLookupNotesOwnBounds)) {
     for (auto& item : at->second.lookup.items)
       item.bound = replicas_->Get(item.partition)->applied();
   }
@@ -85,7 +83,7 @@ void ShardLookups::ReadOn(RunningMap::iterator at) {
   Running& running = at->second;
   std::vector<KeyLookup::Item>& items = running.lookup.items;
   const size_t end = std::min(items.size(), running.answered + kMaxJobsOfLookup);
-  if (!locks_.empty() && !IsBroken(LookupRule::kIgnoresIntents)) {
+  if (!locks_.empty() && !IsBroken(Rule::kLookupIgnoresIntents)) {
     for (size_t i = running.asked; i < end; ++i) {
       const partition::Transactions& open = locks_.Of(items[i].partition);
       if (!open.has_locks()) continue;
@@ -127,14 +125,14 @@ ShardLookups::Outcome ShardLookups::Judge(KeyLookup::Item& item,
                                           std::optional<storage::StoredValue> stored) const {
   const partition::ReadBound bound = bounds_.At(item.partition, item.bound);
   const auto may_be_removed = [&] {
-    return bound.MayHaveRemoved(item.key) && !IsBroken(LookupRule::kIgnoresRemovals);
+    return bound.MayHaveRemoved(item.key) && !IsBroken(Rule::kLookupIgnoresRemovals);
   };
   if (!stored) return may_be_removed() ? Outcome::kChanged : Outcome::kUnchanged;
   const UnixMillis end = stored->expires_at;
   const UnixMillis time = end != 0 ? expiry_.TimeOf(item.partition) : 0;
   if (!bound.IsUnchanged(stored->version, end, time)) {
     const bool is_put = stored->version > item.bound;
-    if (!IsBroken(is_put ? LookupRule::kIgnoresVersions : LookupRule::kIgnoresExpiry)) {
+    if (!IsBroken(is_put ? Rule::kLookupIgnoresVersions : Rule::kLookupIgnoresExpiry)) {
       return Outcome::kChanged;
     }
   }

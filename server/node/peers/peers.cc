@@ -7,8 +7,8 @@
 #include <variant>
 
 #include "common/link_failure.h"
+#include "common/sabotage.h"
 #include "server/node/core/stall.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -259,7 +259,7 @@ Fitness Peers::FitnessOf(NodeId peer, PartitionId partition) const {
   if (MayLead(peer)) return Fitness::kFit;
   if (IsOnlySlow(peer)) return Fitness::kOnSlowNode;
   if (!IsReachable(peer) || peers_.at(peer).told.empty()) return Fitness::kUnavailable;
-  if (partition::IsBroken(partition::DamageRule::kFitnessOfNodesOnly)) return Fitness::kUnavailable;
+  if (IsBroken(Rule::kFitnessOfNodesOnly)) return Fitness::kUnavailable;
   Fitness of_node = Fitness::kOnDamagedNode;
   for (const auto& [shard, told] : peers_.at(peer).told) {
     if (told.draining) return Fitness::kUnavailable;

@@ -7,9 +7,9 @@
 #include <cstddef>
 #include <vector>
 
+#include "common/sabotage.h"
 #include "server/node/core/settings.h"
 #include "server/node/core/shard.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -78,7 +78,7 @@ void RenewalPlanner::Tend(const ClusterView& view) {
   } else if (obstacle.empty() && has_turn) {
     effects_.renew = now >= *turn_since_ + kHandOverFor;
   } else if (obstacle.empty()) {
-    effects_.renew = partition::IsBroken(partition::DamageRule::kRenewOutOfTurn);
+    effects_.renew = IsBroken(Rule::kRenewOutOfTurn);
     system_.Send({.epoch = view.epoch});
     obstacle = "the system group has yet to give it its turn";
   }
@@ -124,7 +124,7 @@ std::string RenewalPlanner::ObstacleIn(const ClusterView& view) {
 
 // The turn itself is the only change of the topology that a run outlasts.
 std::string RenewalPlanner::VerifyOthers() {
-  if (partition::IsBroken(partition::DamageRule::kRenewUnverified)) return {};
+  if (IsBroken(Rule::kRenewUnverified)) return {};
   const Epoch epoch = context_.topology->epoch;
   const bool is_of_epoch = epoch.value <= run_.epoch.value + (turn_since_ ? 1 : 0);
   if (!is_of_epoch || run_.tended_at + kVerifiedFor <= context_.now) {

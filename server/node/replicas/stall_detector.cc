@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
@@ -53,7 +53,7 @@ void StallDetector::Examine(Queue& queue, const DiskBacklog::Oldest& oldest, Dur
     longest_delay_ = queue.waited;
     delay_until_ = context_.now + kDelayRememberedFor;
   }
-  if (partition::IsBroken(partition::DamageRule::kOnlyLogsStall)) return;
+  if (IsBroken(Rule::kOnlyLogsStall)) return;
   queue.is_stalled = queue.is_stalled || queue.waited >= AllowedFor(oldest.partition);
   if (!queue.is_stalled) return;
   Note(cause);

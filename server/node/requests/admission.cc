@@ -10,6 +10,7 @@
 #include "common/event_log.h"
 #include "common/key_placement.h"
 #include "common/names.h"
+#include "common/sabotage.h"
 #include "server/node/cluster/copy_claim_table.h"
 #include "server/node/cluster/standby_fence.h"
 #include "server/node/core/validation.h"
@@ -17,7 +18,6 @@
 #include "server/partition/append.h"
 #include "server/partition/edit.h"
 #include "server/partition/patch.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -189,8 +189,7 @@ std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topolo
   const bool has_items = prepare != nullptr || std::holds_alternative<Hold>(errand.step) ||
                          std::holds_alternative<ReadKept>(errand.step);
   const PartitionId home = prepare != nullptr ? prepare->attempt.home : errand.partition;
-  const bool may_append =
-      home == errand.partition || partition::IsBroken(partition::AppendRule::kAppliedAtFinish);
+  const bool may_append = home == errand.partition || IsBroken(Rule::kAppliedAtFinish);
   if (std::max(home, errand.partition).value < topology.partitions() &&
       (may_append || !errand.items.has_appends()) && items.size() <= kMaxPortItems &&
       has_items != items.empty() && std::ranges::all_of(items, is_of_partition)) {

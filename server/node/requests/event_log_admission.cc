@@ -10,8 +10,8 @@
 #include "common/event_log.h"
 #include "common/features.h"
 #include "common/key_placement.h"
+#include "common/sabotage.h"
 #include "server/node/core/validation.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -87,8 +87,7 @@ std::optional<Refusal> RefuseAppends(const partition::Mutation& mutation,
                                     "give both logs the same tag, or append in separate requests",
                                     Quoted(*logs.begin()), Quoted(item.key)));
     }
-    if (&item != &mutation.writes[appends++] &&
-        !partition::IsBroken(partition::AppendRule::kAppliedAtFinish)) {
+    if (&item != &mutation.writes[appends++] && !IsBroken(Rule::kAppliedAtFinish)) {
       return BadRequest("items", fmt::format("the append to {} comes after another kind of item; "
                                              "not written: put all appends first",
                                              Quoted(item.key)));

@@ -4,7 +4,8 @@
 #include <memory>
 #include <utility>
 #include <vector>
-#include "server/partition/rules.h"
+
+#include "common/sabotage.h"
 
 namespace kvd::node {
 
@@ -101,7 +102,7 @@ void GetExecutor::ReadOrWait(Ticket ticket, Index confirmed) {
   const Get& get = std::get<Get>(request.operation);
   const partition::Intent* writer = locks_.Of(request.partition).WriterOf(get.key);
   if (writer == nullptr || writer->vote > confirmed || get.stale ||
-      partition::IsBroken(partition::TransactionRule::kGetIgnoresIntent)) {
+      IsBroken(Rule::kGetIgnoresIntent)) {
     return ReadHere(ticket);
   }
   if (!router_.Queue(ticket)) return;
@@ -207,8 +208,7 @@ void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
 // A locked key does not expire. Whether it did is known when the lock ends.
 void GetExecutor::OnReadExpired(Ticket ticket, storage::StoredValue found) {
   const Request& request = *requests_.Find(ticket);
-  if (!request.awaited_home || request.answered ||
-      partition::IsBroken(partition::TransactionRule::kLockedKeyExpires)) {
+  if (!request.awaited_home || request.answered || IsBroken(Rule::kLockedKeyExpires)) {
     return router_.Finish(ticket, Absent{});
   }
   if (!request.is_stale_read()) return router_.Wait(ticket, context_.now);

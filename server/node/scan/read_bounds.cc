@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 
@@ -30,7 +30,7 @@ std::vector<Index> ReadBounds::OfAll(uint32_t partitions) const {
 }
 
 partition::ReadBound ReadBounds::At(PartitionId partition, Index index) const {
-  if (partition::IsBroken(partition::ReadRule::kReaderNotesBounds)) {
+  if (IsBroken(Rule::kReaderNotesBounds)) {
     index = OfReplica(partition).value_or(index);
   }
   return {index, Find(partition)};

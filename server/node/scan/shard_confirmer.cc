@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <iterator>
 
+#include "common/sabotage.h"
 #include "server/node/core/shard.h"
 #include "server/node/replicas/group_members.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 
@@ -112,7 +112,7 @@ void ShardConfirmer::Apply(Orders orders, const std::vector<Commit>& commits) {
       applying.answer.elsewhere.push_back(commit);
       continue;
     }
-    if (partition::IsBroken(partition::ReadRule::kScanSkipsApplying)) commit.index = 0;
+    if (IsBroken(Rule::kScanSkipsApplying)) commit.index = 0;
     applying.answer.here.push_back(commit);
     if (IsApplied(commit)) continue;
     // A follower would learn of the commit, and apply it, only with the next heartbeat.

@@ -11,10 +11,10 @@
 
 #include "common/check.h"
 #include "common/event_log.h"
+#include "common/sabotage.h"
 #include "server/node/barrier/range_turn.h"
 #include "server/node/requests/refusals.h"
 #include "server/partition/append.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -135,11 +135,9 @@ void Coordinator::Begin(Ticket ticket, Request& request,
   shard_.locks.GiveAge(request);
   Running running{.ticket = ticket, .id = *request.id(), .term = shard_.TermOf(home)};
   running.is_first = is_first;
-  const bool must_lock =
-      !RangesOf(request.operation).empty() &&
-      (parts.size() == 1 || !partition::IsBroken(partition::RangeRule::kHomeDoesNotPrepare));
-  if (parts.size() > 1 &&
-      (!must_lock || partition::IsBroken(partition::AppendRule::kCheckLeavesCounter))) {
+  const bool must_lock = !RangesOf(request.operation).empty() &&
+                         (parts.size() == 1 || !IsBroken(Rule::kHomeDoesNotPrepare));
+  if (parts.size() > 1 && (!must_lock || IsBroken(Rule::kCheckLeavesCounter))) {
     running.appends = partition::TakeAppends(parts.at(home));
   }
   if (parts.at(home).writes.empty() ||
@@ -178,8 +176,7 @@ void Coordinator::PrepareAll(Attempts::iterator running, const Request& request)
   for (auto& [partition, items] : std::exchange(running->second.unsent, {})) {
     Prepare(running, partition, std::move(items));
   }
-  if (partition::IsBroken(partition::RangeRule::kCheckBeforeVotes) && ChecksRanges(request))
-    CheckRanges(running, request);
+  if (IsBroken(Rule::kCheckBeforeVotes) && ChecksRanges(request)) CheckRanges(running, request);
 }
 
 void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
@@ -223,7 +220,7 @@ void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request)
   if (ChecksRanges(request) && !running->second.is_checked) return CheckRanges(running, request);
   std::optional<partition::Mutation>& items = running->second.unprepared;
   if (items && !items->writes.empty() && !writes_.IsUnhindered(request, *items) &&
-      !partition::IsBroken(partition::TransactionRule::kDecideIgnoresHolds)) {
+      !IsBroken(Rule::kDecideIgnoresHolds)) {
     return Prepare(running, running->first.home, *std::exchange(items, std::nullopt));
   }
   const partition::Mutation& appends = running->second.appends;
@@ -236,7 +233,7 @@ void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request)
   if (!running->second.is_first)
     locked = LockedEvents(shard_.locks.Of(attempt.home), appends, attempt);
   const bool must_wait = (!locked.empty() || !writes_.IsUnhindered(request, appends)) &&
-                         !partition::IsBroken(partition::AppendRule::kDecideSkipsQueue);
+                         !IsBroken(Rule::kDecideSkipsQueue);
   must_wait ? AwaitTurn(running, request, std::move(locked)) : Decide(running, {});
 }
 
@@ -304,7 +301,7 @@ void Coordinator::OnChecked(const Attempt& attempt, RangeCheckPurpose::Outcome o
   // A cut goes by Decide, so it could have a later write of the ranges, and lack this transaction.
   const partition::Intent* own = shard_.locks.Of(attempt.home).IntentOf(attempt);
   if (own == nullptr || pauses_.LastMark(attempt.home) < own->vote ||
-      partition::IsBroken(partition::RangeRule::kDecideIgnoresMark)) {
+      IsBroken(Rule::kDecideIgnoresMark)) {
     return Decide(at, {});
   }
   running.next.push_back(running.ticket);
@@ -401,7 +398,7 @@ void Coordinator::End(Attempts::iterator running) {
 
 TxnStatus Coordinator::Answer(const Ask& question) {
   const Attempt& attempt = question.attempt;
-  if (!partition::IsBroken(partition::TransactionRule::kAnswerBeforeCaughtUp)) {
+  if (!IsBroken(Rule::kAnswerBeforeCaughtUp)) {
     shard_.CheckReigns(attempt.home);
   }
   if (attempt.index > shard_.router.AppliedOf(attempt.home)) return Pending{};  // Of a later owner.
@@ -424,7 +421,7 @@ TxnStatus Coordinator::Answer(const Ask& question) {
 
 // Nobody is told to abort, because a Decide that was proposed may commit under the next owner.
 void Coordinator::OnOwnershipLost(PartitionId home) {
-  const bool aborts = partition::IsBroken(partition::TransactionRule::kDeposedOwnerAborts);
+  const bool aborts = IsBroken(Rule::kDeposedOwnerAborts);
   for (auto at = attempts_.lower_bound({home}); at != attempts_.end() && at->first.home == home;
        at = attempts_.lower_bound({home})) {
     Running& running = at->second;

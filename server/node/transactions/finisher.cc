@@ -4,7 +4,8 @@
 #include <variant>
 
 #include <chrono>
-#include "server/partition/rules.h"
+
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
@@ -32,7 +33,7 @@ void Finisher::Pursue(const partition::Record& record) {
                   if (std::holds_alternative<Finished>(reply)) OnFinished(attempt, partition);
                 });
   }
-  if (partition::IsBroken(partition::TransactionRule::kForgetEarly)) progress.unfinished.clear();
+  if (IsBroken(Rule::kForgetEarly)) progress.unfinished.clear();
 }
 
 void Finisher::OnFinished(const Attempt& attempt, PartitionId partition) {

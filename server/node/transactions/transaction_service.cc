@@ -4,16 +4,15 @@
 #include <variant>
 
 #include <utility>
+#include "common/sabotage.h"
 #include "server/node/requests/refusals.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 
 void TransactionService::Execute(Ticket ticket, Request& request) {
   const Errand::Step& step = std::get<Errand>(request.operation).step;
   const auto* question = std::get_if<Ask>(&step);
-  const bool answers_early =
-      question != nullptr && partition::IsBroken(partition::TransactionRule::kAnswerBeforeCaughtUp);
+  const bool answers_early = question != nullptr && IsBroken(Rule::kAnswerBeforeCaughtUp);
   if (!shard_.Reigns(request.partition) && !answers_early) {
     return shard_.router.Wait(ticket, shard_.context.now);
   }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 namespace {
@@ -75,7 +75,7 @@ void Aligner::Take(Watcher& watcher, size_t place, const LaneStep& step) {
 // A first page waits until its cursors have reigns, because its token could not show a lost history
 // without them.
 bool Aligner::HasArrived(const Watcher& watcher) const {
-  if (!is_first_ && partition::IsBroken(partition::RangeRule::kUpdateIgnoresMoment)) return is_due_;
+  if (!is_first_ && IsBroken(Rule::kUpdateIgnoresMoment)) return is_due_;
   if (!target_) return is_first_ && !is_open_ && IsPlaced(watcher);
   return EveryCursor(watcher,
                      [this](const WatchCursor& each) { return HasReached(*target_, each); });

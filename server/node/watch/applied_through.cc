@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <string_view>
 
-#include "server/partition/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::node {
 
 std::optional<Instant> AppliedThrough(const LocalReplica& replica, const LockTable& locks,
                                       const WatchQuery& query, Instant now) {
-  if (partition::IsBroken(partition::ReadRule::kAsOfIsNow)) return now;
+  if (IsBroken(Rule::kAsOfIsNow)) return now;
   const raft::Replica& raft = replica.raft();
   std::optional<Instant> through = replica.Reigns() ? raft.ConfirmedAt(now) : std::nullopt;
   if (!through) return std::nullopt;

@@ -9,10 +9,10 @@
 #include <variant>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/watch/applied_through.h"
 #include "server/node/watch/coarse_time.h"
-#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -61,7 +61,7 @@ const WatchPoll& PollExecutor::PollOf(Ticket ticket) {
 Verdict PollExecutor::Judge(const WatchCursor& cursor) const {
   const LocalReplica& replica = *replicas_->Get(cursor.partition);
   if (cursor.newest() > replica.applied()) return Verdict::kLost;
-  if (partition::IsBroken(partition::ReadRule::kAnyReignCounts)) return Verdict::kSame;
+  if (IsBroken(Rule::kAnyReignCounts)) return Verdict::kSame;
   return replica.history().Judge(cursor.newest(), cursor.reign);
 }
 

@@ -5,8 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "common/sabotage.h"
 #include "server/partition/reads/parts_view.h"
-#include "server/partition/rules.h"
 #include "server/partition/transactions.h"
 
 namespace kvd::partition {
@@ -38,7 +38,7 @@ Status FillPartsPage(const PartsView& view, std::span<const PartNumber> changed,
     const size_t count = page.parts.size();
     if (count > 0 && (bytes > query.max_bytes || (count % pace.min_steps == 0 && pace.is_late()))) {
       page.next = part.number;
-    } else if (part.value || !IsBroken(PartsRule::kDifferenceOmitsRemovals)) {
+    } else if (part.value || !IsBroken(Rule::kDifferenceOmitsRemovals)) {
       page.parts.push_back(std::move(part));
     }
     return !page.next;

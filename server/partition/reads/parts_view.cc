@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/sabotage.h"
 #include "server/partition/parts/ledger.h"
-#include "server/partition/rules.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
@@ -12,7 +12,7 @@ namespace kvd::partition {
 StatusOr<PartsView> PartsView::Open(const storage::PartitionSnapshot& snapshot,
                                     const std::string& key, const KeyWrite* committed) {
   Edit edit{.base = Edit::Base::kKey};
-  if (committed != nullptr && committed->has_edit() && !IsBroken(PartsRule::kCutOmitsParts)) {
+  if (committed != nullptr && committed->has_edit() && !IsBroken(Rule::kCutOmitsParts)) {
     edit = DecodeEdit(committed->value).value_or(edit);
   }
   PartsView view(snapshot);

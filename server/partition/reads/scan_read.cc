@@ -12,10 +12,10 @@
 
 #include "common/hash.h"
 #include "common/reserved_keys.h"
+#include "common/sabotage.h"
 #include "server/partition/mutate.h"
 #include "server/partition/reads/count_read.h"
 #include "server/partition/reads/parts_view.h"
-#include "server/partition/rules.h"
 #include "server/partition/transactions.h"
 #include "server/storage/range_reader.h"
 
@@ -279,12 +279,11 @@ class PageReader {
   }
 
   void NoteWriters(const ScanSource& source, const Transactions& open) {
-    if (!source.heeds_locks || (source.bound && IsBroken(ReadRule::kBoundIgnoresIntents))) return;
+    if (!source.heeds_locks || (source.bound && IsBroken(Rule::kBoundIgnoresIntents))) return;
     open.ForEachWriterIn(Wanted(), [&](std::string_view key, const Intent& intent) {
       if (IsMessageKey(key)) return;
       const bool is_new = intent.vote > source.applied;
-      if (!is_new || !IsBroken(TransactionRule::kScanSkipsNewIntents))
-        KeepFirst(first_locked_, key);
+      if (!is_new || !IsBroken(Rule::kScanSkipsNewIntents)) KeepFirst(first_locked_, key);
     });
   }
 
@@ -433,7 +432,7 @@ StatusOr<IndexView> IndexView::Open(const storage::Store& store, const ScanQuery
     if (!view.reader->Covers(source.partition)) continue;
     KVD_ASSIGN_OR_RETURN(const auto applied, view.reader->Applied(source.partition));
     const bool has_locks = applied.transactions && applied.transactions->intents > 0 &&
-                           !IsBroken(ReadRule::kIndexIgnoresIntents);
+                           !IsBroken(Rule::kIndexIgnoresIntents);
     if (has_locks || applied.index < source.applied) continue;
     view.partitions.push_back({source.partition, applied.generation, applied.time, source.bound});
     const storage::DataSize size = applied.size_estimate.total();
@@ -479,7 +478,7 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
 StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, const ScanSource& source,
                             const ScanQuery& query, const ScanPace& pace) {
   PageReader reader(query, pace);
-  if (!CommittedVotesOf(query.view).empty() && !IsBroken(TransactionRule::kCutOmitsIntents)) {
+  if (!CommittedVotesOf(query.view).empty() && !IsBroken(Rule::kCutOmitsIntents)) {
     KVD_RETURN_IF_ERROR(reader.AddCommitted(snapshot));
   }
   KVD_RETURN_IF_ERROR(reader.Read({source, snapshot.OpenRange(reader.Wanted())}));

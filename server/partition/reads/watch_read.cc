@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "common/event_log.h"
+#include "common/sabotage.h"
 #include "server/partition/command.h"
 #include "server/partition/reads/appended_events.h"
 #include "server/partition/removals.h"
-#include "server/partition/rules.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
@@ -160,8 +160,7 @@ class CursorReader {
 
   // The events of one entry always fit a page, because the Redis port does not append.
   Status ReadAppended(const std::string& name, Index index) {
-    if (!page_.query().range().Overlaps(EventRange(name)) ||
-        IsBroken(AppendRule::kCatchUpMissesEvents)) {
+    if (!page_.query().range().Overlaps(EventRange(name)) || IsBroken(Rule::kCatchUpMissesEvents)) {
       return OkStatus();
     }
     AppendedEvents& events =
@@ -183,7 +182,7 @@ class CursorReader {
       KVD_ASSIGN_OR_RETURN(removals_,
                            Removals::Read(*snapshot_.OpenRange({}), applied_, index - 1));
     }
-    const bool is_kept = removals_->Covers(index) && !IsBroken(ReadRule::kRemovalsAreGuessed);
+    const bool is_kept = removals_->Covers(index) && !IsBroken(Rule::kRemovalsAreGuessed);
     const auto kind = is_kept ? removals_->Find(index, write.key) : GuessRemoval(command, write);
     if (!kind) return OkStatus();
     if (!key.event) {

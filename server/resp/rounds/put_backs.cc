@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/resp/commands/key_names.h"
-#include "server/resp/rounds/rules.h"
 
 namespace kvd::resp {
 namespace {
@@ -24,7 +24,7 @@ bool MaySucceedLater(const Task& task) {
 
 void PutBacks::Add(Pop pop) {
   if (!pop.is_reversible) return GiveUp(pop, "the reply to a script or EXEC could not be sent");
-  if (IsBroken(PortRule::kSkipPutBack)) return;
+  if (IsBroken(Rule::kRedisSkipPutBack)) return;
   const Command& command = *FindCommand(pop.undo.front());
   Task task = Task::Of(std::get<Call>(Call::Make(command, pop.undo, pop.database)));
   task.undoes = std::make_unique<Pop>(std::move(pop));

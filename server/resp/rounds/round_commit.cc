@@ -5,11 +5,11 @@
 
 #include "common/check.h"
 #include "common/key_placement.h"
+#include "common/sabotage.h"
 #include "server/resp/pubsub/broker.h"
 #include "server/resp/rounds/commit.h"
 #include "server/resp/rounds/delivery.h"
 #include "server/resp/rounds/round.h"
-#include "server/resp/rounds/rules.h"
 
 namespace kvd::resp {
 namespace {
@@ -98,7 +98,7 @@ void Round::Commit() {
   if (!MayWrite()) return;
   const std::vector<Message> messages = std::move(attempt_->pass->effects.messages);
   const Workspace::Surroundings& around = *attempt_->around;
-  auto [items, trees] = table_.Seal({.stamp = IsBroken(PortRule::kSameStamp) ? 1 : around.seed,
+  auto [items, trees] = table_.Seal({.stamp = IsBroken(Rule::kRedisSameStamp) ? 1 : around.seed,
                                      .split_above = around.max_value_bytes});
   attempt_->trees = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));

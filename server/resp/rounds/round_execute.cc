@@ -5,9 +5,9 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "common/sabotage.h"
 #include "server/resp/pubsub/broker.h"
 #include "server/resp/rounds/round.h"
-#include "server/resp/rounds/rules.h"
 
 namespace kvd::resp {
 namespace {
@@ -292,7 +292,7 @@ void Round::Validate() {
   reads_ = table_.UsedKeys(Extent::kHead);
   attempt_->may_speculate = false;
   const bool was_speculative = std::exchange(attempt_->is_speculative, false);
-  if (reads_.size() <= (was_speculative ? 0 : 1) || IsBroken(PortRule::kSkipValidation))
+  if (reads_.size() <= (was_speculative ? 0 : 1) || IsBroken(Rule::kRedisSkipValidation))
     return Deliver();
   table_.ForgetUnused();
   reader_.Begin(reads_, Extent::kValue);

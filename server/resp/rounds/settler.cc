@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "common/check.h"
-#include "server/resp/rounds/rules.h"
+#include "common/sabotage.h"
 
 namespace kvd::resp {
 namespace {
@@ -113,7 +113,7 @@ void Settler::OnFirstAnswer(Place place, node::Result result) {
   // This commit would hold back `done_below`, and all partitions would keep the records of later
   // commits. So those get another client id.
   if (open.command.id->client == client_) client_ = 0;
-  if (IsBroken(PortRule::kRepeatUnderNewId)) open.command.id->client = backend_.Draw();
+  if (IsBroken(Rule::kRedisRepeatUnderNewId)) open.command.id->client = backend_.Draw();
   open.state = State::kRepeating;
   open.unknown = std::move(*refusal);
   open.round.on_delay();
@@ -151,7 +151,7 @@ void Settler::Retry(Place place) {
   }
   if (is_late && open.round.answered != nullptr) {
     ReleaseRound(open);
-    if (IsBroken(PortRule::kForgetCommit)) open.stakes = {};
+    if (IsBroken(Rule::kRedisForgetCommit)) open.stakes = {};
     if (!HoldMemory(place)) return;
   }
   backend_.After(kPause, [this, place] { Send(place); });

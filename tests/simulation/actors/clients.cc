@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/key_placement.h"
+#include "common/sabotage.h"
 #include "tests/support/mutations.h"
 
 namespace kvd::simulation {
@@ -237,7 +238,7 @@ uint64_t Clients::AskForBase() {
 // False: the request may have been applied, and nobody can tell any more.
 bool Clients::TakeNamedBase(Asked& asked, const Refusal& refusal) {
   auto& id = std::get<node::Command>(asked.operation).id;
-  if (!id || (asked.maybe_applied && around_.sabotage != Sabotage::kRenewBase)) return false;
+  if (!id || (asked.maybe_applied && !IsBroken(Rule::kRenewBase))) return false;
   id->base = std::stoull(refusal.metadata.at("base"));
   return true;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "common/sabotage.h"
 #include "server/node/readiness.h"
 
 namespace kvd::simulation {
@@ -113,7 +114,7 @@ bool Operator::SaysThatItIsWhole(const Machine& machine) const {
   if (!machine.runs()) return false;
   node::ClusterView view = machine.process()->View();
   if (view.replication < 3) return false;
-  if (around_.sabotage == Sabotage::kCountLearners) {
+  if (IsBroken(Rule::kCountLearners)) {
     view.joining = false;
     view.missing = 0;
     for (uint32_t p = 0; p < view.partitions; ++p) {

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "common/hash.h"
+#include "common/sabotage.h"
 #include "common/standby.h"
 
 namespace kvd::simulation {
@@ -33,8 +34,8 @@ Promoter::Promoter(const Surroundings& around, const Machines& machines, uint64_
 }
 
 void Promoter::Run(const std::function<void()>& recover) {
-  const bool is_wanted = around_.sabotage == Sabotage::kCopyLacksId ||
-                         (around_.sabotage == Sabotage::kNone && random_.Below(3) == 0);
+  const bool is_wanted =
+      IsBroken(Rule::kCopyLacksId) || (!around_.swarm.is_sabotaged && random_.Below(3) == 0);
   if (!is_wanted || around_.world.failure()) return;
   BeginStandby();
   if (around_.world.failure()) return;
@@ -131,7 +132,7 @@ void Promoter::Write(const std::string& key, node::KeyWrite::Action action, uint
 
 void Promoter::EraseAsCopy() {
   Write(KeyOfStandbyJob(random_.Below(kStandbyJobs)), node::KeyWrite::Action::kDelete,
-        around_.sabotage == Sabotage::kCopyLacksId ? 0 : kIdOfStandbyCopy);
+        IsBroken(Rule::kCopyLacksId) ? 0 : kIdOfStandbyCopy);
 }
 
 void Promoter::Call(node::Operation operation, const std::string& label) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/hash.h"
+#include "common/sabotage.h"
 
 namespace kvd::simulation {
 namespace {
@@ -35,8 +36,8 @@ Revoker::Revoker(const Surroundings& around, const Machines& machines, uint64_t 
 }
 
 void Revoker::Run(const std::function<void()>& recover) {
-  const bool is_wanted = around_.sabotage == Sabotage::kForwardsLackRevision ||
-                         (around_.sabotage == Sabotage::kNone && random_.Below(3) == 0);
+  const bool is_wanted = IsBroken(Rule::kForwardsLackRevision) ||
+                         (!around_.swarm.is_sabotaged && random_.Below(3) == 0);
   if (!is_wanted || around_.world.failure()) return;
   if (!CanSpareANode()) return;
   TakeAway();

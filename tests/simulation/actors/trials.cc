@@ -7,6 +7,7 @@
 #include <set>
 #include <variant>
 
+#include "common/sabotage.h"
 #include "server/node/readiness.h"
 #include "server/node/replicas/replicas.h"
 
@@ -137,7 +138,7 @@ void Trials::LetOneFallBehind() {
 bool Trials::AreAllReady() const {
   const auto is_ready = [this](const Machine* machine) {
     node::ClusterView view = machine->process()->View();
-    if (around_.sabotage == Sabotage::kReadyWithCutLink) view.cut_links.clear();
+    if (IsBroken(Rule::kReadyWithCutLink)) view.cut_links.clear();
     return std::ranges::all_of(node::CheckReadiness(view),
                                [](const node::Check& check) { return check.wrong.empty(); });
   };

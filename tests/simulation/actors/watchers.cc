@@ -8,6 +8,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "common/sabotage.h"
 #include "tests/simulation/actors/bankers.h"
 #include "tests/simulation/event_logs/log_keys.h"
 
@@ -82,7 +83,7 @@ void Watchers::Call(Client& client) {
   for (uint32_t p = 0; p < around_.swarm.partitions; ++p) {
     client.committed[PartitionId{p}] = around_.truth.committed(PartitionId{p});
   }
-  if (around_.sabotage == Sabotage::kResumeTooEarly) client.request.resume = client.token_before;
+  if (IsBroken(Rule::kResumeTooEarly)) client.request.resume = client.token_before;
   client.began = around_.truth.step();
   client.at = &machine;
   client.id = machine.process()->Watch(
@@ -140,7 +141,7 @@ void Watchers::Record(Client& client, const node::WatchUpdate& update) {
         around_.world.Fail(FailureKind::kWrong,
                            "an event is wrong about the parts of " + event.key);
       }
-      if (around_.sabotage == Sabotage::kSplitUpdates) client.seen.emplace_back();
+      if (IsBroken(Rule::kSplitUpdates)) client.seen.emplace_back();
       client.seen.back().events.push_back({static_cast<testing::SeenEvent::Kind>(event.kind),
                                            event.partition, event.key, event.version,
                                            std::string(event.value), event.catching_up});
@@ -150,7 +151,7 @@ void Watchers::Record(Client& client, const node::WatchUpdate& update) {
     client.seen.back().as_of = update.as_of - std::min(update.as_of, 2 * around_.clocks.Drift());
   }
   client.token_before = std::exchange(client.request.resume, update.token);
-  const bool says_so = update.caught_up || around_.sabotage == Sabotage::kCatchUpTooSoon;
+  const bool says_so = update.caught_up || IsBroken(Rule::kCatchUpTooSoon);
   if (says_so && !std::exchange(client.has_caught_up, true))
     client.seen.back().must_know = client.committed;
 }

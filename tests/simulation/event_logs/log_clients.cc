@@ -11,6 +11,7 @@
 #include "common/bytes.h"
 #include "common/features.h"
 #include "common/hash.h"
+#include "common/sabotage.h"
 
 namespace kvd::simulation {
 
@@ -23,7 +24,7 @@ LogClients::LogClients(const Surroundings& around, TransactionCalls::Machines& m
       habits_{&LogClients::AppendAlone, &LogClients::ReadPage} {
   habits_.insert(habits_.end(), 6, &LogClients::AppendWithKeys);
   // This sabotage gets no other traffic, so that the order of the events is what gives it away.
-  if (around.sabotage == Sabotage::kAppliedAtFinish) return;
+  if (IsBroken(Rule::kAppliedAtFinish)) return;
   habits_.insert(habits_.end(), {&LogClients::Trim, &LogClients::ReadCut,
                                  &LogClients::LockNextEvent, &LogClients::TouchEvent});
   for (const Habit habit :
@@ -126,7 +127,7 @@ void LogClients::AppendWithKeys(const Then& then) {
   const std::string log = DrawLog();
   Plan plan = DrawAppends(log);
   AddSharedPuts(plan);
-  if (around_.sabotage == Sabotage::kAppliedAtFinish) {
+  if (IsBroken(Rule::kAppliedAtFinish)) {
     MoveHomeAway(plan);
   } else if (random_.Below(8) == 0) {
     const std::string event = KeyOfEvent(log, random_.Below(LastPositionOf(around_, log) + 1));

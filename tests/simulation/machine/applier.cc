@@ -4,6 +4,7 @@
 #include <span>
 #include <vector>
 
+#include "common/sabotage.h"
 #include "server/driver/reads.h"
 #include "server/partition/command.h"
 
@@ -165,13 +166,12 @@ StatusOr<Applier::Done> Applier::WorkOff(node::DiskJobs jobs) {
     if (auto* read = std::get_if<driver::ChunkResult>(&report)) SabotageChunk(*read);
   }
   for (const partition::SweepJob& job : jobs.sweeps) {
-    if (around_.sabotage == Sabotage::kExpireWithoutLog && job.is_owner) {
+    if (IsBroken(Rule::kExpireWithoutLog) && job.is_owner) {
       KVD_RETURN_IF_ERROR(DropExpired(job.partition, job.now));
     }
     driver::SweepResult result = Sweep(job);
     result.took = std::chrono::milliseconds(1);
-    if (result.swept.ok() && around_.sabotage == Sabotage::kKeepExpired)
-      result.swept->expired.clear();
+    if (result.swept.ok() && IsBroken(Rule::kKeepExpired)) result.swept->expired.clear();
     done.now.emplace_back(std::move(result));
   }
   return done;
@@ -179,7 +179,7 @@ StatusOr<Applier::Done> Applier::WorkOff(node::DiskJobs jobs) {
 
 StatusOr<std::vector<partition::Applied>> Applier::Apply(
     std::span<const partition::ApplyJob> jobs) {
-  const bool forgets = around_.sabotage == Sabotage::kForgetPurposes;
+  const bool forgets = IsBroken(Rule::kForgetPurposes);
   KVD_ASSIGN_OR_RETURN(auto applied,
                        forgets ? DiskWorker::Apply(WithOnePurpose(jobs)) : DiskWorker::Apply(jobs));
   std::map<PartitionId, partition::ApplyJob> merged;
@@ -191,7 +191,7 @@ StatusOr<std::vector<partition::Applied>> Applier::Apply(
   for (partition::Applied& one : applied) {
     if (!one.damage.ok()) continue;
     callbacks_.on_applied(merged.at(one.partition), one);
-    if (around_.sabotage != Sabotage::kLoseChange || !one.events) continue;
+    if (!IsBroken(Rule::kLoseChange) || !one.events) continue;
     if (around_.world.random().Chance(50'000)) one.events.emplace();
   }
   return applied;
@@ -210,7 +210,7 @@ Status Applier::DropExpired(PartitionId partition, UnixMillis time) {
 }
 
 Status Applier::Flush() {
-  if (around_.sabotage == Sabotage::kExpireByCompaction) {
+  if (IsBroken(Rule::kExpireByCompaction)) {
     for (uint32_t p = 0; p < around_.swarm.partitions; ++p) {
       KVD_RETURN_IF_ERROR(DropExpired(PartitionId{p}, machines().applied(PartitionId{p}).time));
     }
@@ -230,18 +230,18 @@ std::optional<Applier::Value> Applier::Peek(const node::ReadJob& job) {
 }
 
 void Applier::SabotageRead(const node::ReadJob& job, Value& read) {
-  if (around_.sabotage == Sabotage::kReadStale) {
+  if (IsBroken(Rule::kReadStale)) {
     const auto [before, is_first] = read_before_.try_emplace({job.partition, job.key}, read);
     if (!is_first && around_.world.random().Chance(200'000)) read = before->second;
     before->second = read;
   }
   if (!read.ok() || !read->has_value()) return;
   UnixMillis& expires_at = (*read)->expires_at;
-  if (around_.sabotage == Sabotage::kReadExpired &&
+  if (IsBroken(Rule::kReadExpired) &&
       storage::HasExpired(expires_at, machines().applied(job.partition).time)) {
     expires_at = 0;
   }
-  if (around_.sabotage == Sabotage::kExpireByReadersClock &&
+  if (IsBroken(Rule::kExpireByReadersClock) &&
       storage::HasExpired(expires_at, around_.clocks.Of(name_))) {
     read->reset();
   }
@@ -250,8 +250,8 @@ void Applier::SabotageRead(const node::ReadJob& job, Value& read) {
 void Applier::SabotageChunk(driver::ChunkResult& read) {
   if (!read.chunk.ok()) return;
   std::string& bytes = read.chunk->bytes;
-  if (around_.sabotage == Sabotage::kSendNoSessions) bytes = WithoutSessions(bytes);
-  if (around_.sabotage == Sabotage::kSendStaleSnapshot) {
+  if (IsBroken(Rule::kSendNoSessions)) bytes = WithoutSessions(bytes);
+  if (IsBroken(Rule::kSendStaleSnapshot)) {
     bytes = WithoutNewest(bytes, lacking_[read.stream]);
   }
 }

@@ -81,7 +81,7 @@ class Applier final : private driver::DiskWorker {
   bool flush_due_ = false;
   bool owes_flush_report_ = false;
   bool busy_ = false;
-  std::map<std::pair<PartitionId, std::string>, Value> read_before_;  // For Sabotage::kReadStale.
+  std::map<std::pair<PartitionId, std::string>, Value> read_before_;      // For Rule::kReadStale.
   std::map<partition::StreamId, partition::ChunkContents::End> lacking_;  // kSendStaleSnapshot.
 };
 

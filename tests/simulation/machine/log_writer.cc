@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "common/sabotage.h"
+
 namespace kvd::simulation {
 
 LogWriter::LogWriter(const Surroundings& around, Life& life, Disk& disk, Callbacks callbacks)
@@ -41,10 +43,9 @@ void LogWriter::Finish() {
 
 bool LogWriter::ReportsEarly(const driver::LogStep& step) const {
   if (std::holds_alternative<topology::Binding>(step)) {
-    return around_.sabotage == Sabotage::kAnswerBeforeBound;
+    return IsBroken(Rule::kAnswerBeforeBound);
   }
-  return std::holds_alternative<driver::LogAppend>(step) &&
-         around_.sabotage == Sabotage::kAcknowledgeBeforeSync;
+  return std::holds_alternative<driver::LogAppend>(step) && IsBroken(Rule::kAcknowledgeBeforeSync);
 }
 
 void LogWriter::Begin(driver::LogStep& step) {
@@ -64,10 +65,9 @@ void LogWriter::Begin(driver::LogStep& step) {
 void LogWriter::BeginAppend(driver::LogAppend& append) {
   driver::Reports created;
   for (storage::GroupWrite& write : append.writes) {
-    if (write.hard_state && around_.sabotage == Sabotage::kLoseVote)
-      write.hard_state->voted_for = {};
+    if (write.hard_state && IsBroken(Rule::kLoseVote)) write.hard_state->voted_for = {};
     const bool begins = write.create && !write.hard_state && write.entries.empty();
-    if (begins && around_.sabotage == Sabotage::kCreateBeforeSync) {
+    if (begins && IsBroken(Rule::kCreateBeforeSync)) {
       created.emplace_back(driver::Durable{write.group, 0});
     }
   }

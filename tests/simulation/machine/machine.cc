@@ -5,13 +5,14 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/node/replicas/replicas.h"
 
 namespace kvd::simulation {
 namespace {
 
-bool IsUnnoticed(Sabotage sabotage) {
-  return sabotage == Sabotage::kRollBackUnnoticed || sabotage == Sabotage::kPutBackUnnoticed;
+bool IsRollBackUnnoticed() {
+  return IsBroken(Rule::kRollBackUnnoticed) || IsBroken(Rule::kPutBackUnnoticed);
 }
 
 }  // namespace
@@ -70,14 +71,13 @@ void Machine::ChooseRelease() {
     const Release other = release_ == Release::kHeld ? Release::kPrevious : Release::kHeld;
     release_ = around_.world.random().Chance(400'000) ? other : Release::kCurrent;
   }
-  const bool says_old =
-      release_ == Release::kPrevious && around_.sabotage != Sabotage::kOverstateLevel;
+  const bool says_old = release_ == Release::kPrevious && !IsBroken(Rule::kOverstateLevel);
   options_.founding.self.feature_level = says_old ? kLowestLevel : kFeatureLevel;
   options_.founding.max_feature_level = release_ == Release::kHeld ? kLowestLevel : kFeatureLevel;
 }
 
 bool Machine::MayPassForOneThatFollows() const {
-  if (IsUnnoticed(around_.sabotage)) return false;
+  if (IsRollBackUnnoticed()) return false;
   return is_rolled_back_ && disk().incarnation().counter >= remembered_.incarnations &&
          disk().LogNow().synced >= remembered_.batches;
 }
@@ -98,7 +98,7 @@ void Machine::Crash(Duration down) {
   around_.world.Trace(name(), "crashes");
   Kill();
   disk().Crash(around_.world.random());
-  if (around_.sabotage == Sabotage::kForgetDisk && around_.world.random().Chance(300'000)) {
+  if (IsBroken(Rule::kForgetDisk) && around_.world.random().Chance(300'000)) {
     disk().ForgetData();
   }
   StartAfter(down);
@@ -169,7 +169,7 @@ void Machine::BeRefused() {
 }
 
 void Machine::NoteForgotten() {
-  if (!is_rolled_back_ || IsUnnoticed(around_.sabotage)) return;
+  if (!is_rolled_back_ || IsRollBackUnnoticed()) return;
   remembered_.batches = 0;
   if (process_ == nullptr || disk().incarnation().counter <= remembered_.incarnations) return;
   around_.world.Trace(name(), "is stopped: nobody would notice that its disk was rolled back");
@@ -200,8 +200,8 @@ void Machine::RollBack(const Remembered& remembered) {
   disks_.push_back(std::move(copy_));
   is_rolled_back_ = true;
   remembered_ = remembered;
-  if (around_.sabotage == Sabotage::kRollBackUnnoticed) disk().SetIncarnation(latest.incarnation());
-  if (IsUnnoticed(around_.sabotage)) disk().PretendToReach(latest.LogNow().synced);
+  if (IsBroken(Rule::kRollBackUnnoticed)) disk().SetIncarnation(latest.incarnation());
+  if (IsRollBackUnnoticed()) disk().PretendToReach(latest.LogNow().synced);
   around_.consensus.RolledBack(host(), disk());
   around_.ledger.Wiped(host());
 }
@@ -218,7 +218,7 @@ void Machine::Wipe() {
   around_.world.Trace(name(), "loses its disk");
   release_ = Release::kCurrent;  // The level may rise before the machine has joined again.
   const Disk& lost = disk();
-  if (around_.sabotage == Sabotage::kVoteWhenWiped) {
+  if (IsBroken(Rule::kVoteWhenWiped)) {
     disks_.push_back(Disk::Impostor(lost));
   } else {
     options_.founding.self.uuid = Uuid::Draw(around_.world.random());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/key_placement.h"
+#include "common/sabotage.h"
 #include "server/driver/reads.h"
 #include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/scan_reader.h"
@@ -80,8 +81,7 @@ Process::~Process() {
 }
 
 Status Process::Recover() {
-  KVD_ASSIGN_OR_RETURN(recovery_,
-                       RecoverFrom(disk_, machines_, around_.world.random(), around_.sabotage));
+  KVD_ASSIGN_OR_RETURN(recovery_, RecoverFrom(disk_, machines_, around_.world.random()));
   std::map<PartitionId, Index> applied;
   for (const node::RecoveredReplica& one : recovery_.replicas) {
     applied[one.partition] = one.restored.applied;
@@ -197,7 +197,7 @@ void Process::NoteInstalled(PartitionId partition) {
 void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
   for (auto& [partition, through, log_bytes] : flushed) {
     around_.consensus.Flushed(options_.host, partition, through);
-    if (around_.sabotage == Sabotage::kTruncateUnflushed) through += 10;
+    if (IsBroken(Rule::kTruncateUnflushed)) through += 10;
   }
   Deliver({flushed.begin(), flushed.end()});
 }
@@ -500,7 +500,7 @@ void Process::AnswerCalls(std::vector<node::CallAnswer> answers) {
 }
 
 void Process::Answer(node::CallId id, node::Answer answer) {
-  if (around_.sabotage == Sabotage::kForgetAnswer && around_.world.random().Chance(5'000)) return;
+  if (IsBroken(Rule::kForgetAnswer) && around_.world.random().Chance(5'000)) return;
   const auto call = calls_.extract(id);
   if (!call) {
     return around_.world.Fail(FailureKind::kWrong,

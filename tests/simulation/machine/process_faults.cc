@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "common/features.h"
+#include "common/sabotage.h"
 #include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/process.h"
 
@@ -48,22 +49,22 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
   }
   const bool delays =
       around_.swarm.late_errand_ppm != 0 && !frame.forwards.empty() && !around_.network.is_calm();
-  if (around_.sabotage == Sabotage::kNone && !delays) return PostFrame(peer, frame);
-  if (around_.sabotage == Sabotage::kIgnoreReplicaIds) return OnFrameForAnyone(peer, frame);
+  if (!around_.swarm.is_sabotaged && !delays) return PostFrame(peer, frame);
+  if (IsBroken(Rule::kIgnoreReplicaIds)) return OnFrameForAnyone(peer, frame);
   node::Frame taken = frame;
   if (delays) DelayErrands(peer, taken);
-  if (around_.sabotage == Sabotage::kForwardOnce) {
+  if (IsBroken(Rule::kForwardOnce)) {
     for (node::Forward& forward : taken.forwards) forward.relay = false;
   }
-  if (around_.sabotage == Sabotage::kForwardsLackRevision) {
+  if (IsBroken(Rule::kForwardsLackRevision)) {
     for (node::Forward& forward : taken.forwards) {
       if (auto* write = std::get_if<node::Command>(&forward.operation)) write->access_revision = 0;
     }
   }
-  if (around_.sabotage == Sabotage::kAssumeNeighbours && taken.heartbeat) {
+  if (IsBroken(Rule::kAssumeNeighbours) && taken.heartbeat) {
     taken.heartbeat->seen_ago.reset();
   }
-  if (around_.sabotage == Sabotage::kReadyBeforeSnapshots && taken.heartbeat) {
+  if (IsBroken(Rule::kReadyBeforeSnapshots) && taken.heartbeat) {
     taken.heartbeat->lag.snapshots = 0;
   }
   if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
@@ -94,13 +95,12 @@ void Process::DelayErrands(NodeId peer, node::Frame& frame) {
 
 void Process::TrustOwnClock(node::Heartbeat& heartbeat) const {
   const UnixMillis own = around_.clocks.Of(name_);
-  const Sabotage trusting =
-      own > heartbeat.clock ? Sabotage::kTrustFastClock : Sabotage::kTrustSlowClock;
-  if (around_.sabotage == trusting) heartbeat.clock = own;
+  const Rule trusting = own > heartbeat.clock ? Rule::kTrustFastClock : Rule::kTrustSlowClock;
+  if (IsBroken(trusting)) heartbeat.clock = own;
 }
 
 void Process::Abstain(node::Frame& frame) const {
-  if (around_.sabotage != Sabotage::kAbstainWhenStalled) return;
+  if (!IsBroken(Rule::kAbstainWhenStalled)) return;
   if (around_.world.now() >= stalled_until_) return;
   std::erase_if(frame.raft, [](const node::GroupMessage& message) {
     return std::holds_alternative<raft::VoteRequest>(message.message.body);

@@ -3,6 +3,7 @@
 // Threading: one world, one thread.
 #pragma once
 
+#include "common/sabotage.h"
 #include "common/status.h"
 #include "server/node/core/scan_work.h"
 #include "server/node/core/watch_work.h"
@@ -22,13 +23,13 @@ namespace kvd::simulation {
   const partition::ScanPace pace{.is_late = [&] { return around.world.random().Chance(100'000); },
                                  .min_steps = 1};
   const auto index = IndexOf(job.query.view);
-  if (around.sabotage == Sabotage::kReadPastSnapshot && index) {
+  if (IsBroken(Rule::kReadPastSnapshot) && index) {
     auto latest = partition::ReadPage(store, job.query, job.sources, pace);
     if (latest.ok()) latest->page.index = *index;
     return latest;
   }
   auto read = snapshots.Read(job.query, job.sources, pace, Instant(around.world.now()), job.round);
-  if (read.ok() && around.sabotage == Sabotage::kScanPastShortPart) read->page.next.clear();
+  if (read.ok() && IsBroken(Rule::kScanPastShortPart)) read->page.next.clear();
   return read;
 }
 
@@ -43,8 +44,8 @@ namespace kvd::simulation {
       partition::ReadEvents(store, log, job.query, job.cursors, job.max_bytes, pace, job.kept);
   if (!read.ok()) return read;
   std::erase_if(read->events, [&](const partition::WatchEvent& event) {
-    return (around.sabotage == Sabotage::kLoseDeletions && event.kind == Kind::kDeleted) ||
-           (around.sabotage == Sabotage::kRestartInSilence && event.kind == Kind::kRestart);
+    return (IsBroken(Rule::kLoseDeletions) && event.kind == Kind::kDeleted) ||
+           (IsBroken(Rule::kRestartInSilence) && event.kind == Kind::kRestart);
   });
   return read;
 }

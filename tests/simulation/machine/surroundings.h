@@ -16,7 +16,6 @@ namespace kvd::simulation {
 struct Surroundings {
   World& world;
   const Swarm& swarm;
-  Sabotage sabotage;
   Network& network;
   Links& links;
   Ledger& ledger;

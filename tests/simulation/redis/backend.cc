@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "common/check.h"
+#include "common/sabotage.h"
 #include "server/node/core/validation.h"
 
 namespace kvd::simulation {
@@ -52,7 +53,7 @@ void PortBackend::Ask(const gateway::Caller& /*caller*/, node::Operation operati
   const auto invalid = node::Validate(operation);
   KVD_CHECK(!invalid, invalid->message);
   auto* command = std::get_if<node::Command>(&operation);
-  if (command != nullptr && around_.sabotage == Sabotage::kRedisCommitBlindly) {
+  if (command != nullptr && IsBroken(Rule::kRedisCommitBlindly)) {
     for (node::KeyWrite& write : command->mutation.writes) {
       if (write.action == node::KeyWrite::Action::kPut) write.if_version.reset();
     }

@@ -28,7 +28,7 @@ class Intents {
     bool is_committed = false;                           // A Decide has named its vote.
     UnixMillis committed_at = 0;                         // The true time of that.
 
-    // Appends outside the home, which only Sabotage::kAppliedAtFinish prepares. They lock nothing.
+    // Appends outside the home, which only Rule::kAppliedAtFinish prepares. They lock nothing.
     partition::Mutation late_appends = {};
   };
 

@@ -4,13 +4,15 @@
 #include <limits>
 #include <utility>
 
+#include "common/sabotage.h"
+
 namespace kvd::simulation {
 namespace {
 
-void CountIncarnation(Disk& disk, Random& random, Sabotage sabotage) {
+void CountIncarnation(Disk& disk, Random& random) {
   const Incarnation& last = disk.incarnation();
   const Incarnation next{.counter = last.counter + 1, .nonce = random.Next()};
-  const bool reuse = sabotage == Sabotage::kReuseIncarnation && last.counter > 0;
+  const bool reuse = IsBroken(Rule::kReuseIncarnation) && last.counter > 0;
   disk.SetIncarnation(reuse ? last : next);
 }
 
@@ -47,15 +49,15 @@ void ForgetTombstones(node::Recovery& recovery) {
 }  // namespace
 
 StatusOr<node::Recovery> RecoverFrom(Disk& disk, std::span<partition::StateMachines> machines,
-                                     Random& random, Sabotage sabotage) {
-  CountIncarnation(disk, random, sabotage);
-  if (sabotage == Sabotage::kForgetSessions) KVD_RETURN_IF_ERROR(ForgetSessions(disk.store()));
+                                     Random& random) {
+  CountIncarnation(disk, random);
+  if (IsBroken(Rule::kForgetSessions)) KVD_RETURN_IF_ERROR(ForgetSessions(disk.store()));
   auto outvoted = disk.Kept(storage::KeptRecord::kOutvoted);
-  if (sabotage == Sabotage::kForgetOutvoted) outvoted.reset();
+  if (IsBroken(Rule::kForgetOutvoted)) outvoted.reset();
   KVD_ASSIGN_OR_RETURN(auto recovery,
                        node::Recover(disk.log(), machines, disk.topology(), outvoted));
   disk.NoteRecovered();
-  if (sabotage == Sabotage::kForgetTombstones) ForgetTombstones(recovery);
+  if (IsBroken(Rule::kForgetTombstones)) ForgetTombstones(recovery);
   return recovery;
 }
 

@@ -10,13 +10,12 @@
 #include "server/node/replicas/recovery.h"
 #include "server/partition/state_machines.h"
 #include "tests/simulation/world/disk.h"
-#include "tests/simulation/world/swarm.h"
 
 namespace kvd::simulation {
 
 // Counts the incarnation, and puts together what log and data hold.
 [[nodiscard]] StatusOr<node::Recovery> RecoverFrom(Disk& disk,
                                                    std::span<partition::StateMachines> machines,
-                                                   Random& random, Sabotage sabotage);
+                                                   Random& random);
 
 }  // namespace kvd::simulation

@@ -1,11 +1,10 @@
 // Which faults a seed has, and how much of each. Many are zero: combinations of few strong faults
 // find more than all of them weakly at once (Groce et al., ISSTA'12).
 //
-// Pure values, but for the rules that are broken.
+// Pure values.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -110,6 +109,9 @@ struct Swarm {
   Index forget_after = partition::Sessions::kForgetAfter;
   [[nodiscard]] bool is_aged() const { return forget_after < partition::Sessions::kForgetAfter; }
 
+  // True if a rule is broken. The run then has only the features that its Workload names.
+  bool is_sabotaged = false;
+
   bool tries_readiness = false;  // See Trials::StopWhenReady().
 
   // Who is where: steps of the oracle, and the time after which it wants something else.
@@ -174,168 +176,5 @@ struct SwarmOptions {
 // "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
 // "aged", "readiness", "damage", "slow-disks", "hangs", "replication", "preferences".
 [[nodiscard]] std::vector<std::string> FaultNames();
-
-// A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not
-// notice has not tested the rule.
-enum class Sabotage : uint8_t {
-  kNone,
-  kAcknowledgeBeforeSync,  // A batch is reported durable when it is written, not when it is synced.
-  kLoseVote,               // Votes are not written.
-  kTruncateUnflushed,      // More is reported flushed than is.
-  kForgetSessions,         // A start forgets which requests were applied.
-  kSendNoSessions,         // A snapshot leaves out which requests were applied.
-  kForgetDisk,             // A crash now and then empties log and data, and nobody says so.
-  kAnswerBeforeBound,      // A binding is reported durable before it is.
-  kReadStale,              // Reads are answered from what was read earlier.
-  kReuseIncarnation,       // A restart does not count as an incarnation.
-  kForgetAnswer,           // Answers now and then never leave the driver.
-  kForgetTombstones,       // A start takes removed replicas for blank ones.
-  kIgnoreReplicaIds,       // A message is taken by whatever replica of its group is there.
-  kCreateBeforeSync,       // A replica starts when its record is written, not when it is synced.
-  kSendStaleSnapshot,      // A snapshot is of a replica that lags, and named as though it did not.
-  kRollBackUnnoticed,     // A disk that is rolled back counts on, its incarnations and its batches.
-  kPutBackUnnoticed,      // Likewise, but only its batches.
-  kForwardOnce,           // Nobody hands on what a node cannot forward to the owner itself.
-  kAbstainWhenStalled,    // Who had a slow disk lately takes no part in elections.
-  kAssumeNeighbours,      // Nobody measures how far away the others are.
-  kForgetPurposes,        // What a request id was used for is not remembered.
-  kOverstateLevel,        // A node of the previous release reports the level of this one.
-  kVoteWhenWiped,         // Who lost its disk goes on under its old name, with its replicas blank.
-  kScanPastShortPart,     // A page of a scan goes on behind the key at which a part stopped.
-  kReadPastSnapshot,      // Later pages of a snapshot show the latest data.
-  kCountLearners,         // The operator takes a node for whole whose replicas do not vote yet.
-  kReadyBeforeSnapshots,  // Nodes are not told that they need snapshots.
-  kReadyWithCutLink,      // The operator takes a node for whole that knows of a cut link.
-  kRenewBase,             // A client repeats a write with a new base.
-  kForwardsLackRevision,  // A forwarded write does not say which access policy has allowed it.
-  kCopyLacksId,           // The copy of a standby deletes keys without naming its id.
-
-  // Rules of watches.
-  kLoseChange,        // The applier now and then does not record a change.
-  kLoseDeletions,     // A watcher that catches up is not told of deleted keys.
-  kRestartInSilence,  // A watcher is not told that a partition begins anew.
-  kResumeTooEarly,    // A client resumes from the token before its last.
-  kSplitUpdates,      // Each event is an update of its own.
-  kAnyReignCounts,    // This and the next two: see server/partition/rules.h.
-  kRemovalsAreGuessed,
-  kAsOfIsNow,
-  kCatchUpTooSoon,  // Every update says that it has caught up.
-
-  // Rules of expiry.
-  kExpireWithoutLog,    // The owner deletes expired keys from its own store, and proposes nothing.
-  kExpireByCompaction,  // Each replica drops expired keys when it flushes.
-  kExpireByReadersClock,  // A read hides what has ended by the wall clock of its machine.
-  kReadExpired,           // A read finds expired keys until they are cleared up.
-  kKeepExpired,           // Expired keys are never cleared up.
-  kTrustFastClock,        // A node takes no peer's clock for slower than its own,
-  kTrustSlowClock,        // or none for faster.
-
-  // Rules of server/raft/rules.h.
-  kRaftVoteBeforeSync,
-  kRaftAckBeforeSync,
-  kRaftReadWithoutConfirmation,
-  kRaftCommitOldTermByCounting,
-  kRaftApplyBeforeCommit,
-  kRaftVoteWithoutLogCheck,
-  kRaftNewMajorityOnly,
-  kRaftLearnerCounted,
-  kRaftTwoChangesAtOnce,
-  kRaftPromoteUnfilled,
-  kRaftSnapshotWithoutProbe,
-  kRaftOnlyLeaderRetains,
-  kRaftTransferPinsNothing,
-
-  // Rules of server/partition/rules.h.
-  kFinishIgnoresVote,
-  kDeposedOwnerAborts,
-  kAnswerBeforeCaughtUp,
-  kForgetEarly,
-  kDecideIgnoresRequestId,
-  kDecideIgnoresHolds,
-  kCheckTakesNoLock,
-  kLocksOnlyAtProposal,
-  kGetIgnoresIntent,
-  kScanSkipsNewIntents,
-  kLockedKeyExpires,
-  kReleaseIgnoresGrant,
-  kSnapshotWithoutIntents,
-  kIndexIgnoresIntents,
-  kReservationNeverBreaks,
-  kReservationNeverLapses,
-  kPatchIgnoresVersion,
-  kAnyCacheCounts,
-  kCutOmitsIntents,
-  kScanSkipsApplying,
-  kReaderIgnoresGate,
-  kRenewUnverified,
-  kRenewOutOfTurn,
-  kFitnessOfNodesOnly,
-  kOnlyLogsStall,
-  kForgetOutvoted,  // A start ignores the marks of outvoted replicas.
-  kPutLeavesParts,
-  kEditIgnoresVersion,
-  kTouchDropsParts,
-  kSnapshotWithoutDrafts,
-  kLockedDraftExpires,
-  kCutOmitsParts,
-  kDifferenceOmitsRemovals,
-  kNewKeyPassesHold,  // range_rules_test.cc stages the rules of ranges that are missing here.
-  kHoldSkipsDrain,
-  kHoldIgnoresIntents,
-  kCheckBeforeVotes,
-  kHomeDoesNotPrepare,
-  kCheckWithoutMoment,
-  kStampWithoutCount,
-  kStampWithoutVersion,
-  kStampWithoutValues,
-  kHoldSkipsCatchUp,
-  kDecideIgnoresMark,
-  kBoundIgnoresVersions,
-  kBoundIgnoresRemovals,
-  kBoundIgnoresExpiry,
-  kBoundIgnoresIntents,
-  kReaderNotesBounds,
-  kLookupIgnoresVersions,
-  kLookupIgnoresRemovals,
-  kLookupIgnoresExpiry,
-  kLookupIgnoresIntents,
-  kLookupNotesOwnBounds,
-  kUpdateIgnoresMoment,
-  kAppliedAtFinish,
-  kCheckLeavesCounter,
-  kDecideSkipsQueue,
-  kEventsAreNotClaimed,
-  kCatchUpMissesEvents,
-  kReaderSkipsLostEvents,
-
-  // Rules of server/topology/rules.h.
-  kTopologyRemoveWhoCounts,
-  kTopologyTrustWhoLives,
-
-  // Rules of the Redis port. All but the first are in server/resp/rounds/rules.h.
-  kRedisCommitBlindly,  // A commit overwrites a value, whatever its version is.
-  kRedisSameStamp,
-  kRedisSkipValidation,
-  kRedisSkipPutBack,
-  kRedisForgetCommit,
-  kRedisRepeatUnderNewId,
-
-  // Rules of client/engine/rules.h.
-  kEngineSendsEndedWrites,
-  kEngineIgnoresLateRefusals,
-};
-
-// All but kNone.
-[[nodiscard]] std::vector<Sabotage> Sabotages();
-
-// Breaks the rule of a room that this is about, and mends all others.
-void Break(Sabotage sabotage);
-
-// The nemesis under which it is to be noticed.
-[[nodiscard]] NemesisKind NemesisFor(Sabotage sabotage);
-
-// "acknowledge-before-sync".
-[[nodiscard]] std::string_view SabotageName(Sabotage sabotage);
-[[nodiscard]] std::optional<Sabotage> ParseSabotage(std::string_view name);
 
 }  // namespace kvd::simulation

@@ -24,7 +24,7 @@ kvd_test(node_test
           transactions/busy_range_test.cc transactions/event_log_test.cc
           transactions/finish_delay_test.cc
           transactions/snapshot_test.cc transactions/replicated_snapshot_test.cc
-  DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)
+  DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage kvd_broken_rule)
 kvd_link_first(node_test node driver raft storage topology)
 
 # Two units, because one would take more than the 2 GiB that the job pool allows a compiler.

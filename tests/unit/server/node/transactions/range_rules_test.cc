@@ -9,25 +9,21 @@
 #include <string>
 #include <utility>
 
-#include "server/partition/rules.h"
+#include "tests/simulation/broken_rule.h"
 #include "tests/unit/server/node/transactions/ranging.h"
 
 namespace kvd::node {
 namespace {
 
 using namespace std::chrono_literals;
-using partition::RangeRule;
 using ::testing::StartsWith;
-
-std::optional<RangeRule> broken_range_rule;
 
 class RangeRulesTest : public Ranging, public ::testing::WithParamInterface<bool> {
  protected:
   RangeRulesTest() { ExpectWritten(Transact({Set(ra_, "old"), Set(rb_, "old")})); }
-  void TearDown() override { broken_range_rule.reset(); }
 
-  static void PerhapsBreak(RangeRule rule) {
-    if (GetParam()) broken_range_rule = rule;
+  void PerhapsBreak(Rule rule) {
+    if (GetParam()) broken_.emplace(rule);
   }
   static void Expect(const std::string& outcome, const char* right, const char* wrong) {
     EXPECT_THAT(outcome, StartsWith(GetParam() ? wrong : right));
@@ -45,10 +41,13 @@ class RangeRulesTest : public Ranging, public ::testing::WithParamInterface<bool
     world_.Deliver(from, to, order);
     ASSERT_EQ(world_.ServerOf(partition), to);
   }
+
+ private:
+  std::optional<BrokenRule> broken_;
 };
 
 TEST_P(RangeRulesTest, ALateCopyOfAHoldDoesNotStandInForTheOneThatWasBroken) {
-  PerhapsBreak(RangeRule::kHoldFiles);
+  PerhapsBreak(Rule::kHoldFiles);
   Delay<RangeHold>(kN3, kN1);
   const CallId snapshot = AskForSnapshot();
   Frame holds;
@@ -63,7 +62,7 @@ TEST_P(RangeRulesTest, ALateCopyOfAHoldDoesNotStandInForTheOneThatWasBroken) {
 }
 
 TEST_P(RangeRulesTest, AnOwnerThatComesBackHasNoStateOfABrokenRound) {
-  PerhapsBreak(RangeRule::kRoundsShareAName);
+  PerhapsBreak(Rule::kRoundsShareAName);
   Delay<Release>(kN3, kN2);
   const CallId snapshot = AskForSnapshot();
   PutNow(ra_, "first");
@@ -77,7 +76,7 @@ TEST_P(RangeRulesTest, AnOwnerThatComesBackHasNoStateOfABrokenRound) {
 }
 
 TEST_P(RangeRulesTest, AnOwnerThatIsDeposedUnawaresGivesNoSnapshot) {
-  PerhapsBreak(RangeRule::kReleaseUnconfirmed);
+  PerhapsBreak(Rule::kReleaseUnconfirmed);
   const std::string tag = "{" + a_ + "}";
   int n = 1;
   while (world_.PartitionOfKey(world_.KeyOf(kN1, n)) == home_) ++n;
@@ -90,7 +89,7 @@ TEST_P(RangeRulesTest, AnOwnerThatIsDeposedUnawaresGivesNoSnapshot) {
 
 // The range is as it was scanned only if the expired key still counts.
 TEST_P(RangeRulesTest, AKeyThatExpiresUnderACheckFailsIt) {
-  PerhapsBreak(RangeRule::kCheckIgnoresExpiry);
+  PerhapsBreak(Rule::kCheckIgnoresExpiry);
   PutWithTtl(ra_, 100);
   const RangeCheck before = Unchanged();
   const std::string visitor = KeyAt(kN2, "r/visitor");
@@ -106,7 +105,7 @@ TEST_P(RangeRulesTest, AKeyThatExpiresUnderACheckFailsIt) {
 
 // The cut has a write that comes after the check, but not the transaction.
 TEST_P(RangeRulesTest, ACutBetweenTheCheckAndTheDecisionBeginsTheAttemptAgain) {
-  PerhapsBreak(RangeRule::kDecideIgnoresMark);
+  PerhapsBreak(Rule::kDecideIgnoresMark);
   const RangeCheck before = Unchanged();
   Delay<Release>(kN1, kN2);
   const CallId call = TransactIf({before}, {Set(a_, "v")});
@@ -121,8 +120,3 @@ INSTANTIATE_TEST_SUITE_P(Rule, RangeRulesTest, ::testing::Bool(),
 
 }  // namespace
 }  // namespace kvd::node
-
-// yield_test.cc has the other switches.
-bool kvd::partition::IsBroken(RangeRule rule) {
-  return node::broken_range_rule == rule;
-}

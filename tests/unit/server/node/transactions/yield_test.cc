@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/partition/rules.h"
+#include "tests/simulation/broken_rule.h"
 #include "tests/unit/server/node/transactions/transacting.h"
 
 namespace kvd::node {
@@ -17,12 +17,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-std::optional<partition::TransactionRule> broken_rule;
-
 class YieldTest : public Transacting {
  protected:
-  void TearDown() override { broken_rule.reset(); }
-
   // While the batch waits for b, a transaction that never gets all its votes checks the batch's
   // other key. Checks pass each other, but an expired key is locked against everybody.
   CallId BatchBehindAYoungerTransaction() {
@@ -46,33 +42,9 @@ TEST_F(YieldTest, AnUndecidedTransactionYieldsToAnOlderBatch) {
 }
 
 TEST_F(YieldTest, ABatchThatAsksNobodyIsStuck) {
-  broken_rule = partition::TransactionRule::kBatchAsksNobody;
+  const BrokenRule broken(Rule::kBatchAsksNobody);
   EXPECT_EQ(world_.AnswerTo(BatchBehindAYoungerTransaction()), nullptr);
 }
 
 }  // namespace
 }  // namespace kvd::node
-
-bool kvd::partition::IsBroken(TransactionRule rule) {
-  return node::broken_rule == rule;
-}
-
-bool kvd::partition::IsBroken(ReadRule /*rule*/) {
-  return false;
-}
-
-bool kvd::partition::IsBroken(LookupRule /*rule*/) {
-  return false;
-}
-
-bool kvd::partition::IsBroken(DamageRule /*rule*/) {
-  return false;
-}
-
-bool kvd::partition::IsBroken(AppendRule /*rule*/) {
-  return false;
-}
-
-bool kvd::partition::IsBroken(PartsRule /*rule*/) {
-  return false;
-}
