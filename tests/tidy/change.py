@@ -1,10 +1,8 @@
-"""What CI has to check: the commits under review, and the files that have not passed a slow check.
+"""The C++ files that have not passed a slow check yet.
 
-.ci/passed has a line for each slow check, with the last tree of git that passed the check. The file
-is committed, so a clean clone on a new machine has it. Trees keep their hashes when a commit's
-message or date is rewritten.
-
-As a program, prints the last commit before the change under review.
+CI gets a clean clone and may get no base commit, so the history must say what has been checked.
+.ci/passed has a line for each slow check, with the last tree of git that passed the check. Trees
+keep their hashes when a commit's message or date is rewritten.
 """
 
 import os
@@ -15,7 +13,8 @@ from pathlib import Path
 import tree
 
 PASSED = ".ci/passed"
-_SECONDS_WITHOUT_BASE = 3 * 3600
+# What counts as a file's code. Whether a file compiles alone depends on its includes.
+_CODE_OF = {"lint": tree.essence, "alone": tree.essence_with_includes}
 
 
 def git(root: Path, *arguments: str) -> str:
@@ -26,16 +25,6 @@ def git(root: Path, *arguments: str) -> str:
 def exists(root: Path, revision: str) -> bool:
     return subprocess.run(["git", "cat-file", "-e", f"{revision}^{{tree}}"], cwd=root,
                           capture_output=True, check=False).returncode == 0
-
-
-def base_of(root: Path) -> str | None:
-    """The last commit before the change under review; None if the history has none."""
-    if base := os.environ.get("KVD_CI_BASE"):
-        if not exists(root, base):
-            raise SystemExit(f"KVD_CI_BASE={base} is no commit of this clone; fetch or unset it")
-        return base
-    before = int(git(root, "log", "-1", "--format=%ct")) - _SECONDS_WITHOUT_BASE
-    return git(root, "rev-list", "-1", "--first-parent", f"--min-age={before}", "HEAD") or None
 
 
 def _read_passed(root: Path) -> dict[str, str]:
@@ -49,17 +38,21 @@ def _last_passed(root: Path, check: str) -> str | None:
     return next((each for each in records if each and exists(root, each)), None)
 
 
-def _changed_since(root: Path, base: str | None, texts: dict[str, str]) -> set[str]:
-    return tree.changed_since(root, base, texts) if base else set(texts)
+def changed_since(root: Path, base: str, check: str, texts: dict[str, str]) -> set[str]:
+    return tree.changed_since(root, base, texts, _CODE_OF[check])
 
 
 def not_passed(root: Path, check: str, texts: dict[str, str]) -> set[str]:
-    return _changed_since(root, _last_passed(root, check), texts)
+    passed = _last_passed(root, check)
+    return changed_since(root, passed, check, texts) if passed else set(texts)
 
 
 def pending(root: Path, check: str, texts: dict[str, str]) -> set[str]:
-    """The files that the check has to read. CI trusts no record for the change under review."""
-    under_review = _changed_since(root, base_of(root), texts) if os.environ.get("CI") else set()
+    """The files that the check has to read. No record is trusted for changes since KVD_CI_BASE."""
+    base = os.environ.get("KVD_CI_BASE")
+    if base and not exists(root, base):
+        raise SystemExit(f"KVD_CI_BASE={base} is no commit of this clone; fetch or unset it")
+    under_review = changed_since(root, base, check, texts) if base else set()
     return not_passed(root, check, texts) | under_review
 
 
@@ -73,7 +66,3 @@ def record_pass(root: Path, check: str, texts: dict[str, str]) -> bool:
     lines = [f"{name} {value}\n" for name, value in passed.items()]
     (root / PASSED).write_text("".join(lines), encoding="utf-8")
     return True
-
-
-if __name__ == "__main__":
-    print(base_of(Path(__file__).resolve().parents[2]) or "")

@@ -5,20 +5,18 @@ import change
 import tree
 from sample_checkout import RepositoryTest
 
-LONG_AGO = "2020-01-01T00:00:00Z"
-
 
 class PendingTest(RepositoryTest):
     def setUp(self):
         super().setUp()
-        self.commit_text(change.PASSED, "", date=LONG_AGO)
-        self.commit_text("server/old.cc", "int old;", date=LONG_AGO)
+        self.commit_text(change.PASSED, "")
+        self.commit_text("server/old.cc", "int old;")
 
     def pending(self, root=None, check="lint"):
         return change.pending(root or self.root, check, tree.all_cpp(root or self.root))
 
-    def passes(self):
-        self.assertTrue(change.record_pass(self.root, "lint", tree.all_cpp(self.root)))
+    def passes(self, check="lint"):
+        self.assertTrue(change.record_pass(self.root, check, tree.all_cpp(self.root)))
         self.git("commit", "-qam", "record")
 
     def test_a_clean_clone_reads_only_what_has_not_passed_that_check(self):
@@ -33,11 +31,22 @@ class PendingTest(RepositoryTest):
         os.environ["CI"] = "true"
         self.assertEqual(self.pending(), {"server/old.cc"})
 
+    def test_a_move_or_a_change_of_includes_is_not_linted(self):
+        self.commit_text("server/user.cc", '#include "server/old.h"\nint user;')
+        for check in ("lint", "alone"):
+            self.passes(check)
+        self.git("mv", "server/old.cc", "server/moved.cc")
+        self.commit_text("server/user.cc", '#include <map>\n#include "server/new.h"\nint user;')
+        self.assertEqual(self.pending(), set())
+        self.assertEqual(self.pending(check="alone"), {"server/user.cc"})
+        self.commit_text("server/moved.cc", "long old;")
+        self.assertEqual(self.pending(), {"server/moved.cc"})
+
     def test_ci_reads_the_change_under_review_whatever_the_record_says(self):
         self.commit_text("server/new.cc", "int added;")
         self.passes()
         self.assertEqual(self.pending(), set())
-        os.environ["CI"] = "true"
+        os.environ.update(CI="true", KVD_CI_BASE="HEAD~2")
         self.assertEqual(self.pending(), {"server/new.cc"})
         self.assertFalse(change.record_pass(self.root, "lint", tree.all_cpp(self.root)))
 
@@ -56,7 +65,7 @@ class PendingTest(RepositoryTest):
 
     def test_an_unknown_base_is_refused(self):
         os.environ["KVD_CI_BASE"] = "mian"
-        self.assertRaisesRegex(SystemExit, "mian is no commit", change.base_of, self.root)
+        self.assertRaisesRegex(SystemExit, "mian is no commit", self.pending)
 
 
 if __name__ == "__main__":

@@ -67,14 +67,14 @@ def run_slow_check(name: str, options: Options,
     """Calls `check` with all C++ texts, and with the paths that the options select."""
     texts = tree.all_cpp(ROOT)
     if options.since:
-        return check(texts, tree.changed_since(ROOT, options.since, texts))
+        return check(texts, change.changed_since(ROOT, options.since, name, texts))
     paths = change.pending(ROOT, name, texts) if options.pending else set(texts)
     findings = check(texts, paths)
     if options.pending and not findings and change.not_passed(ROOT, name, texts):
         if change.record_pass(ROOT, name, texts):
             print(f"{name}: commit {change.PASSED}, so that later runs skip these files")
         else:
-            print(f"{name}: {change.PASSED} is behind; commit, and run: bash .ci/run {name}")
+            print(f"{name}: {change.PASSED} is behind; commit, and run this check again")
     return findings
 
 

@@ -36,13 +36,13 @@ class RepositoryTest(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, CI="", KVD_CI_BASE=""))
         self.git("init", "-q")
 
-    def git(self, *arguments: str, date: str = "") -> None:
+    def git(self, *arguments: str) -> None:
         subprocess.run(
             ["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *arguments],
-            cwd=self.root, env=os.environ | {"GIT_COMMITTER_DATE": date}, check=True)
+            cwd=self.root, check=True)
 
-    def commit_text(self, path: str, text: str, message: str = "change", date: str = "") -> None:
+    def commit_text(self, path: str, text: str) -> None:
         (self.root / path).parent.mkdir(parents=True, exist_ok=True)
         (self.root / path).write_text(text, encoding="utf-8")
         self.git("add", "-A")
-        self.git("commit", "-qm", message, date=date)
+        self.git("commit", "-qm", "change")

@@ -8,7 +8,7 @@ import os
 import re
 import subprocess
 from pathlib import Path
-from typing import Iterator, NamedTuple
+from typing import Callable, Iterator, NamedTuple
 
 PRODUCT = ("common", "config", "server", "client")
 _PRUNED = {".git", ".kvd-demo", ".cache", ".mypy_cache", "__pycache__", "build",
@@ -66,7 +66,20 @@ def all_cpp(root: Path) -> dict[str, str]:
     return cpp_sources(root, PRODUCT + ("tests",))
 
 
-def changed_since(root: Path, commit: str, texts: dict[str, str]) -> set[str]:
+def essence(text: str) -> str:
+    """What is left of C++ without its comments, its layout and its includes."""
+    code = _INCLUDE.sub("", without_comments(text))
+    return " ".join([*re.findall(r"NOLINT\S*", text), *re.findall(r"\w+|\S", code)])
+
+
+def essence_with_includes(text: str) -> str:
+    """Has only the names of the included files, so that moving a header changes no includer."""
+    included = sorted(each.target.rsplit("/", 1)[-1] for each in includes(text))
+    return " ".join([*included, essence(text)])
+
+
+def changed_since(root: Path, commit: str, texts: dict[str, str],
+                  code_of: Callable[[str], str]) -> set[str]:
     """The files among `texts` whose code the commit has in no file."""
     def git(*words: str) -> str:
         return subprocess.check_output(["git", *words], cwd=root, text=True)
@@ -75,17 +88,10 @@ def changed_since(root: Path, commit: str, texts: dict[str, str]) -> set[str]:
         return git("diff", "--name-only", "--no-renames", f"--diff-filter={kinds}", "-z", commit,
                    "--").split("\0")
 
-    before = {essence(git("show", f"{commit}:{path}")) for path in filter(is_cpp, differing("DM"))}
+    before = {code_of(git("show", f"{commit}:{path}")) for path in filter(is_cpp, differing("DM"))}
     untracked = git("ls-files", "--others", "--exclude-standard", "-z").split("\0")
     return {path for path in texts.keys() & {*differing("AM"), *untracked}
-            if essence(texts[path]) not in before}
-
-
-def essence(text: str) -> str:
-    """What is left of C++ without its comments, its layout, and the folders of its includes."""
-    included = sorted(each.target.rsplit("/", 1)[-1] for each in includes(text))
-    code = _INCLUDE.sub("", without_comments(text))
-    return " ".join([*included, *re.findall(r"NOLINT\S*", text), *re.findall(r"\w+|\S", code)])
+            if code_of(texts[path]) not in before}
 
 
 def with_their_sources(paths: set[str], texts: dict[str, str]) -> set[str]:

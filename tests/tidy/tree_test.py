@@ -49,11 +49,12 @@ class ChangedSinceTest(unittest.TestCase):
                      "a/g.cc": "long g();", "a/h.cc": "int h();", "a/new.cc": "int n();"}
             for path, text in texts.items():
                 (root / path).write_text(text, encoding="utf-8")
-            self.assertEqual(tree.changed_since(root, "HEAD", texts), {"a/g.cc", "a/new.cc"})
+            for code_of in (tree.essence, tree.essence_with_includes):
+                self.assertEqual(tree.changed_since(root, "HEAD", texts, code_of),
+                                 {"a/g.cc", "a/new.cc"})
 
-    def test_an_include_or_a_silenced_check_is_code(self):
-        for other in ("#include <map>\nint f();", "int f();  // NOLINT"):
-            self.assertNotEqual(tree.essence(other), tree.essence("int f();"))
+    def test_a_silenced_check_is_code(self):
+        self.assertNotEqual(tree.essence("int f();  // NOLINT"), tree.essence("int f();"))
 
 
 if __name__ == "__main__":
