@@ -11,6 +11,7 @@ add_library(kvd_simulation STATIC
   actors/atomic_page_readers.cc actors/engine_clients.cc actors/engine_transport.cc
   event_logs/log_clients.cc event_logs/log_follower.cc event_logs/log_history.cc event_logs/log_readers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc machine/process_faults.cc
+  machine/stalled_owners.cc
   redis/backend.cc redis/checker.cc redis/clients.cc redis/consumers.cc
   redis/port.cc redis/workload.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc rules/sound_copies.cc
@@ -34,16 +35,31 @@ target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_opt
 target_compile_options(kvsim PRIVATE -O0)  # The time of a run is spent in the libraries.
 kvd_build_for_long_tests(kvsim)
 
-kvd_test(simulation_test SEPARATE
+# A run is bounded by its simulated steps. The timeout only ends a loop within a single step, and is
+# beyond the reach of a busy machine.
+function(kvd_discover_simulations program filter)
+  gtest_discover_tests(${program} TEST_FILTER ${filter} NO_PRETTY_VALUES
+    DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 600 PROPERTIES TIMEOUT 86400 ${ARGN})
+endfunction()
+
+# The totals of a tier are judged after its seeds have run. The further arguments are properties.
+function(kvd_discover_tier tier)
+  kvd_discover_simulations(simulation_test ${tier}/SeedTest.* FIXTURES_SETUP ${tier}Seeds ${ARGN})
+  kvd_discover_simulations(simulation_test ${tier}/TotalsTest.* FIXTURES_REQUIRED ${tier}Seeds ${ARGN})
+endfunction()
+
+kvd_test_program(simulation_test
   SOURCES rules/append_history_test.cc rules/history_test.cc rules/watch_history_test.cc
           event_logs/log_history_test.cc world/links_test.cc simulation_test.cc
-  DEPS kvd_simulation
-  LONG Further/*)
+  DEPS kvd_simulation)
+kvd_discover_simulations(simulation_test -*/SeedTest.*:*/TotalsTest.*)
+kvd_discover_tier(Few)
+kvd_discover_tier(Long LABELS long)
+kvd_discover_tier(Further LABELS seeds)
 
 kvd_test_program(sabotage_test SOURCES sabotage_test.cc DEPS kvd_simulation)
 set_target_properties(sabotage_test PROPERTIES EXCLUDE_FROM_ALL ON)
-gtest_discover_tests(sabotage_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 600
-  PROPERTIES TIMEOUT 86400 LABELS sabotage)
+kvd_discover_simulations(sabotage_test * LABELS sabotage)
 # Until the program is built, ctest lists one failing test in its place, which needs the label too.
 file(CONFIGURE OUTPUT not_built.cmake
   CONTENT "set_tests_properties(sabotage_test_NOT_BUILT PROPERTIES LABELS sabotage)\n")

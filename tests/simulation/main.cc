@@ -39,18 +39,22 @@ int Report(const SweepReport& report, const SweepOptions& options) {
     std::printf("%s\n", Line(failure, options).c_str());
   }
   if (options.from != options.to) {
-    std::printf("%s\n", fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
-                                    "unknown outcome; {} transactions; {} reads of ranges; "
-                                    "{} states of atomic watches; {} parts; {} events; "
-                                    "{} events of logs; {} calls of engines; "
-                                    "{} jobs; {} steps; {} changes of replication; "
-                                    "{} processes; {} histories too hard to judge",
-                                    report.runs, report.failures.size(), report.done,
-                                    report.refused, report.open, report.transactions, report.ranges,
-                                    report.states, report.parts, report.events, report.log_events,
-                                    report.engine_calls, report.jobs, report.steps,
-                                    report.replication_changes, report.processes, report.too_hard)
-                            .c_str());
+    using enum Count;
+    const Tally& tally = report.tally;
+    std::printf("%s\n",
+                fmt::format("{} seeds, {} failed; {} operations done, {} refused, {} of "
+                            "unknown outcome; {} transactions; {} reads of ranges; "
+                            "{} states of atomic watches; {} parts; {} events; "
+                            "{} events of logs; {} calls of engines; "
+                            "{} jobs; {} moves; {} changes of replication; "
+                            "{} processes; {} histories too hard to judge; "
+                            "{} simulated steps",
+                            tally[kRuns], report.failures.size(), tally[kDone], tally[kRefused],
+                            tally[kOpen], tally[kTransactions], tally[kRanges], tally[kStates],
+                            tally[kParts], tally[kEvents], tally[kLogEvents], tally[kEngineCalls],
+                            tally[kJobs], tally[kMoves], tally[kReplicationChanges],
+                            tally[kProcesses], tally[kTooHard], tally[kSteps])
+                    .c_str());
   }
   return report.failures.empty() ? 0 : static_cast<int>(report.failures.front().failure.kind);
 }

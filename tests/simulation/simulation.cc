@@ -139,6 +139,7 @@ class Simulation {
         swarm_(SwarmFor(options, world_.random())),
         network_(world_, swarm_),
         links_(world_, network_, swarm_) {
+    world_.LimitSteps(options.is_long ? 50 * options.max_steps : options.max_steps);
     for (uint32_t i = 0; i < swarm_.nodes + swarm_.spares; ++i) AddMachine(i);
     std::vector<std::string> names;
     for (const auto& machine : machines_) names.push_back(machine->name());
@@ -278,13 +279,21 @@ class Simulation {
         missing = std::move(found);
         whole_since = world_.now();
       }
-      if (world_.now() - whole_since >= kMustStayWholeFor) return;
+      if (world_.now() - whole_since >= kMustStayWholeFor) return CountUnderstatedRoundTrips();
       if (world_.now() >= deadline) {
         wholeness_.TraceAll();
         return world_.Fail(FailureKind::kNoProgress,
                            fmt::format("{} after healing: {}", ForPeople(within), missing));
       }
       world_.RunFor(kLookEvery);
+    }
+  }
+
+  void CountUnderstatedRoundTrips() {
+    for (const auto& machine : machines_) {
+      if (machine->runs() && machine->process()->AreAllRoundTripsUnderstated()) {
+        ++tally_[Count::kRoundTripsUnderstated];
+      }
     }
   }
 
@@ -352,35 +361,34 @@ class Simulation {
   }
 
   RunReport Judge() {
-    RunReport report;
     if (!world_.failure()) {
       const CheckResult result = CheckHistory(clients_.history());
-      report.too_hard = result.too_hard + engines_.too_hard();
+      tally_[Count::kTooHard] = result.too_hard + engines_.too_hard();
       if (result.wrong) world_.Fail(FailureKind::kWrong, *result.wrong);
       JudgeCounters();
     }
     for (const auto& machine : machines_) {
-      report.processes += static_cast<uint32_t>(machine->run());
+      tally_[Count::kProcesses] += machine->run();
       TraceDisk(*machine);
     }
     for (const Op& op : clients_.history()) {
-      report.done += op.state == OpState::kDone ? 1 : 0;
-      report.open += op.state == OpState::kOpen ? 1 : 0;
-      report.refused += op.state == OpState::kRefused ? 1 : 0;
+      tally_[Count::kDone] += op.state == OpState::kDone ? 1 : 0;
+      tally_[Count::kOpen] += op.state == OpState::kOpen ? 1 : 0;
+      tally_[Count::kRefused] += op.state == OpState::kRefused ? 1 : 0;
     }
-    report.transactions = transactors_.done();
-    report.ranges = bankers_.done();
-    report.states = watchers_.states();
-    report.parts = editors_.parts_read();
-    report.events = watchers_.events();
-    report.log_events = logs_.events();
-    report.engine_calls = engines_.answered();
-    report.jobs = redis_.popped();
-    report.steps = oracle_.steps();
-    report.replication_changes = ledger_.replication_changes();
-    report.failure = world_.failure();
-    report.digest = world_.digest();
-    return report;
+    tally_[Count::kTransactions] = transactors_.done();
+    tally_[Count::kRanges] = bankers_.done();
+    tally_[Count::kStates] = watchers_.states();
+    tally_[Count::kParts] = editors_.parts_read();
+    tally_[Count::kEvents] = watchers_.events();
+    tally_[Count::kLogEvents] = logs_.events();
+    tally_[Count::kEngineCalls] = engines_.answered();
+    tally_[Count::kJobs] = redis_.popped();
+    tally_[Count::kMoves] = oracle_.steps();
+    tally_[Count::kReplicationChanges] = ledger_.replication_changes();
+    tally_[Count::kSteps] = world_.steps();
+    tally_[Count::kRuns] = 1;
+    return {.failure = world_.failure(), .digest = world_.digest(), .tally = tally_};
   }
 
   void JudgeCounters() {
@@ -422,8 +430,10 @@ class Simulation {
   Consensus consensus_{world_, truth_};
   CatchUpRules catch_up_{world_, swarm_, consensus_};
   Ledger ledger_{world_, consensus_};
-  Surroundings around_{world_, swarm_,     network_, links_,   ledger_,
-                       truth_, consensus_, clocks_,  catch_up_};
+  Tally tally_;
+  StalledOwners stalled_owners_{world_, swarm_, network_, tally_};
+  Surroundings around_{world_,     swarm_,  network_,  links_, ledger_,        truth_,
+                       consensus_, clocks_, catch_up_, tally_, stalled_owners_};
   std::vector<std::unique_ptr<Machine>> machines_;
   Clients clients_{around_, machines_};
   Scanner scanner_{around_, machines_, options_.seed};

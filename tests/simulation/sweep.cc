@@ -20,21 +20,7 @@ constexpr uint64_t kTwiceEvery = 20;
 // What a child tells of one seed: one write to a pipe, which is atomic below 4 KiB.
 struct SeedMessage {
   uint64_t seed = 0;
-  uint32_t done = 0;
-  uint32_t open = 0;
-  uint32_t refused = 0;
-  uint32_t steps = 0;
-  uint32_t replication_changes = 0;
-  uint32_t transactions = 0;
-  uint32_t ranges = 0;
-  uint32_t states = 0;
-  uint32_t parts = 0;
-  uint32_t events = 0;
-  uint32_t log_events = 0;
-  uint32_t engine_calls = 0;
-  uint32_t jobs = 0;
-  uint32_t processes = 0;
-  uint32_t too_hard = 0;
+  Tally tally = {};
   int kind = 0;  // 0: no failure.
   int64_t at_ns = 0;
   std::array<char, 1024> what{};
@@ -74,22 +60,7 @@ RunReport RunSeed(uint64_t seed, const SweepOptions& options, Progress& progress
 }
 
 SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
-  SeedMessage message{.seed = seed,
-                      .done = report.done,
-                      .open = report.open,
-                      .refused = report.refused,
-                      .steps = report.steps,
-                      .replication_changes = report.replication_changes,
-                      .transactions = report.transactions,
-                      .ranges = report.ranges,
-                      .states = report.states,
-                      .parts = report.parts,
-                      .events = report.events,
-                      .log_events = report.log_events,
-                      .engine_calls = report.engine_calls,
-                      .jobs = report.jobs,
-                      .processes = report.processes,
-                      .too_hard = report.too_hard};
+  SeedMessage message{.seed = seed, .tally = report.tally};
   if (!report.failure) return message;
   message.kind = static_cast<int>(report.failure->kind);
   message.at_ns = report.failure->at.count();
@@ -110,22 +81,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
 }
 
 void Add(const SeedMessage& message, SweepReport& report) {
-  ++report.runs;
-  report.done += message.done;
-  report.open += message.open;
-  report.refused += message.refused;
-  report.steps += message.steps;
-  report.replication_changes += message.replication_changes;
-  report.transactions += message.transactions;
-  report.ranges += message.ranges;
-  report.states += message.states;
-  report.parts += message.parts;
-  report.events += message.events;
-  report.log_events += message.log_events;
-  report.engine_calls += message.engine_calls;
-  report.jobs += message.jobs;
-  report.processes += message.processes;
-  report.too_hard += message.too_hard;
+  report.tally.Add(message.tally);
   if (message.kind == 0) return;
   report.failures.push_back(
       {message.seed,
@@ -159,7 +115,7 @@ void RunRound(std::vector<Child>& children, const SweepOptions& options, SweepRe
         WIFSIGNALED(status)
             ? fmt::format("crash, signal {}, its last words are above", WTERMSIG(status))
             : fmt::format("exit with code {}", WEXITSTATUS(status));
-    ++report.runs;
+    ++report.tally[Count::kRuns];
     report.failures.push_back(
         {child.progress->seed, {FailureKind::kCrash, what, Duration(child.progress->now_ns)}});
     if (!options.stops_at_first) child.next_seed = child.progress->seed + options.jobs;

@@ -32,22 +32,7 @@ struct SeedFailure {
 };
 
 struct SweepReport {
-  uint64_t runs = 0;
-  uint64_t done = 0;
-  uint64_t open = 0;
-  uint64_t refused = 0;
-  uint64_t steps = 0;
-  uint64_t replication_changes = 0;
-  uint64_t transactions = 0;
-  uint64_t ranges = 0;
-  uint64_t states = 0;
-  uint64_t parts = 0;
-  uint64_t events = 0;
-  uint64_t log_events = 0;
-  uint64_t engine_calls = 0;
-  uint64_t jobs = 0;
-  uint64_t processes = 0;
-  uint64_t too_hard = 0;
+  Tally tally;
   std::vector<SeedFailure> failures;  // In order of seed.
 };
 

@@ -17,6 +17,17 @@ namespace {
 // Far more than an operation takes among neighbours, and less than a client would wait.
 constexpr Duration kPromptly = std::chrono::milliseconds(500);
 
+void TakeLags(const node::ClusterView& from, node::ClusterView& to) {
+  for (size_t i = 0; i < from.nodes.size(); ++i) {
+    if (from.nodes[i].load && to.nodes[i].load) to.nodes[i].load->lag = from.nodes[i].load->lag;
+  }
+}
+
+bool VotesInSystemGroup(const Machine* machine) {
+  const raft::Replica* replica = machine->FindReplica(topology::kSystemPartition);
+  return replica != nullptr && replica->configuration().IsVoter(replica->self().id);
+}
+
 }  // namespace
 
 // What takes `near` among neighbours, and some round trips more where they are far apart.
@@ -31,6 +42,14 @@ std::vector<Machine*> Trials::Running() const {
     if (machine->runs()) running.push_back(machine.get());
   }
   return running;
+}
+
+Machine* Trials::FindSystemLeader() const {
+  for (Machine* machine : Running()) {
+    const raft::Replica* replica = machine->FindReplica(topology::kSystemPartition);
+    if (replica != nullptr && replica->IsServing()) return machine;
+  }
+  return nullptr;
 }
 
 bool Trials::HasGroupOf(size_t voters) const {
@@ -78,7 +97,7 @@ bool Trials::StopWhenReady() {
   if (!around_.swarm.tries_readiness || HasGroupOf(1) || HasGroupOf(2)) return false;
   if (around_.swarm.steps.strikes()) return false;  // Replicas are not where the ring wants them.
   World& world = around_.world;
-  if (world.random().Chance(500'000)) {
+  if (around_.swarm.first_shard_lag > Duration::zero() || world.random().Chance(500'000)) {
     LetOneFallBehind();
   } else {
     CutAnyPair();
@@ -89,6 +108,10 @@ bool Trials::StopWhenReady() {
   const Duration give_up_at = world.now() + std::chrono::minutes(1);
   while (!AreAllReady() && !world.failure()) {
     if (world.now() > give_up_at) world.Fail(FailureKind::kNoProgress, "a node is never ready");
+    if (around_.network.IsWhole() && !WhyNotReady().empty() &&
+        AreAllReady(/*by_lag_of_first_shard=*/true)) {
+      ++around_.tally[Count::kLagUnknownToFirstShard];
+    }
     world.RunFor(kLookEvery);
   }
   if (const std::string why = WhyNotReady(); !why.empty()) {
@@ -133,11 +156,14 @@ void Trials::LetOneFallBehind() {
   world.RunFor(std::min<Duration>(4 * around_.swarm.flush_every, std::chrono::seconds(10)));
   away.TurnOn();
   away.Start();
+  if (away.runs()) away.process()->SlowDownFirstShard(around_.swarm.first_shard_lag);
 }
 
-bool Trials::AreAllReady() const {
-  const auto is_ready = [this](const Machine* machine) {
-    node::ClusterView view = machine->process()->View();
+bool Trials::AreAllReady(bool by_lag_of_first_shard) const {
+  const auto is_ready = [&](const Machine* machine) {
+    const Process& process = *machine->process();
+    node::ClusterView view = process.View();
+    if (by_lag_of_first_shard) TakeLags(process.node().ViewCluster(process.Now()), view);
     if (IsBroken(Rule::kReadyWithCutLink)) view.cut_links.clear();
     return std::ranges::all_of(node::CheckReadiness(view),
                                [](const node::Check& check) { return check.wrong.empty(); });
@@ -233,9 +259,19 @@ bool Trials::HangOnePart() {
   if (!around_.swarm.hangs.strikes() || HasGroupOf(1) || HasGroupOf(2)) return false;
   around_.world.RunFor(std::chrono::seconds(10));  // Earlier delays would excuse this one.
   std::vector<Machine*> others = Running();
-  Machine& hung = *others[around_.world.random().Below(others.size())];
+  Machine* const system_leader = FindSystemLeader();
+  const bool is_staged = around_.swarm.hangs_system_leader && system_leader != nullptr &&
+                         system_leader->process()->shards() > 1;
+  Machine& hung = is_staged ? *system_leader : *others[around_.world.random().Below(others.size())];
   std::erase(others, &hung);
-  const node::Stall part = hung.process()->HangAnyPart(std::chrono::hours(1));
+  constexpr Duration kUntilResumed = std::chrono::hours(1);
+  const node::Stall part =
+      is_staged ? hung.process()->HangPart(node::kFirstShard, node::Stall::kShard, kUntilResumed)
+                : hung.process()->HangAnyPart(kUntilResumed);
+  if (&hung == system_leader && hung.process()->IsFirstShardStuck() &&
+      !std::ranges::all_of(others, VotesInSystemGroup)) {
+    ++around_.tally[Count::kSystemLeaderStuck];
+  }
   const bool has_met_work = !UseEveryKey(*others.front());
   around_.world.RunFor(Allow(std::chrono::seconds(5)));
   // A stuck shard answers no client, and stuck reads may fill a small limits.max_inflight_bytes.

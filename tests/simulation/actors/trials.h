@@ -51,6 +51,7 @@ class Trials {
  private:
   [[nodiscard]] Duration Allow(Duration near) const;
   [[nodiscard]] std::vector<Machine*> Running() const;
+  [[nodiscard]] Machine* FindSystemLeader() const;
   [[nodiscard]] bool HasGroupOf(size_t voters) const;
   void CutAnyPair();
   void ExpectServedEverywhere(Duration within, std::string_view though);
@@ -60,7 +61,7 @@ class Trials {
   void ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,
                   std::string_view though);
   void LetOneFallBehind();
-  [[nodiscard]] bool AreAllReady() const;
+  [[nodiscard]] bool AreAllReady(bool by_lag_of_first_shard = false) const;
   [[nodiscard]] std::string WhyNotReady() const;
   void ExpectJobs(Machine& machine, Duration within, std::string_view though);
   void ExpectDistanceKnown();

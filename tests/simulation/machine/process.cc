@@ -71,6 +71,7 @@ std::unique_ptr<Process> Process::Start(const Surroundings& around, Options opti
     return nullptr;
   }
   around.ledger.Started(process->options_.host, process->name_, disk.binding());
+  around.stalled_owners.Started(process->options_.host);
   process->StartThreads();
   return process;
 }
@@ -373,7 +374,8 @@ void Process::PostToAll(const Event& event) {
 
 void Process::Post(uint32_t shard, Event event) {
   shards_[shard].mailbox.push_back(std::move(event));
-  RunAfter(shard, lag_ + around_.world.Between(Duration::zero(), std::chrono::microseconds(100)));
+  const Duration lag = shard == node::kFirstShard ? lag_ + first_shard_lag_ : lag_;
+  RunAfter(shard, lag + around_.world.Between(Duration::zero(), std::chrono::microseconds(100)));
 }
 
 void Process::RunAfter(uint32_t shard, Duration delay) {
@@ -401,6 +403,7 @@ void Process::Run(uint32_t shard) {
   node.Advance(now);
   around_.clocks.NoteVoters(node);
   TakeEffects(node, now);
+  around_.stalled_owners.Stepped(options_.host, node, now, machines_[shard], hangs_[shard].applier);
   uint64_t held = 0;
   uint64_t largest = 0;
   for (const auto& [id, call] : calls_) {

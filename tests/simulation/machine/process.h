@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -95,6 +96,8 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   // A part of any shard hangs. Returns which: a node's only loop never does, which would be a
   // pause.
   node::Stall HangAnyPart(Duration time);
+  node::Stall HangPart(uint32_t shard, node::Stall part, Duration time);
+  [[nodiscard]] bool IsFirstShardStuck() const { return hangs_.front().loop.lasts(); }
   void StartDraining();
   void StopAccepting();
 
@@ -102,6 +105,11 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
 
   // Its loop takes this much longer for everything.
   void SlowDown(Duration lag) { lag_ = lag; }
+  void SlowDownFirstShard(Duration lag) { first_shard_lag_ = lag; }
+
+  // Whether every peer has sent a heartbeat that gives a shorter round trip than the distance
+  // allows. That happens if a peer with a faster clock has held a timestamp through an outage.
+  [[nodiscard]] bool AreAllRoundTripsUnderstated() const;
 
   [[nodiscard]] Life& life() { return life_; }
   // The shard that speaks for all of them; the one that holds a partition; and whether something is
@@ -161,6 +169,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
 
   void OnFrameForAnyone(NodeId peer, node::Frame frame);
   void DelayErrands(NodeId peer, node::Frame& frame);
+  void NoteRoundTrip(NodeId peer, const node::Heartbeat& heartbeat);
   void TrustOwnClock(node::Heartbeat& heartbeat) const;
   void Abstain(node::Frame& frame) const;
   void PostFrame(NodeId peer, const node::Frame& frame);
@@ -214,6 +223,8 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   SnapshotLimit snapshot_limit_;
   bool key_tags_ = false;  // Known as early as the runtime knows it.
   Duration lag_{};
+  Duration first_shard_lag_{};
+  std::set<NodeId> understated_peers_;
   Duration stalled_until_{};  // As its node may see it.
   node::Headroom headroom_ = {};
   std::string restart_obstacle_;

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -20,13 +21,17 @@ void Process::StallDisk(Duration time) {
 
 node::Stall Process::HangAnyPart(Duration time) {
   Random& random = around_.world.random();
-  const uint64_t shard = random.Below(shards());
-  const uint64_t dice = random.Below(shards() > 1 ? 3 : 2);
+  const auto shard = static_cast<uint32_t>(random.Below(shards()));
+  constexpr std::array kParts = {node::Stall::kApplier, node::Stall::kReader, node::Stall::kShard};
+  return HangPart(shard, kParts.at(random.Below(shards() > 1 ? 3 : 2)), time);
+}
+
+node::Stall Process::HangPart(uint32_t shard, node::Stall part, Duration time) {
   Hangs& hangs = hangs_[shard];
-  const auto [hang, part] = dice == 0   ? std::pair(&hangs.applier, node::Stall::kApplier)
-                            : dice == 1 ? std::pair(&hangs.readers, node::Stall::kReader)
-                                        : std::pair(&hangs.loop, node::Stall::kShard);
-  hang->LastFor(time);
+  Hang& hang = part == node::Stall::kApplier  ? hangs.applier
+               : part == node::Stall::kReader ? hangs.readers
+                                              : hangs.loop;
+  hang.LastFor(time);
   around_.world.Trace(name_, fmt::format("shard {} of {} hangs for {}: {}", shard, shards(),
                                          ForPeople(time), DescribeStall(part)));
   return part;
@@ -47,11 +52,18 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
                                    "previous release or holds the upgrade open",
                                    topology->feature_level, name_));
   }
+  if (frame.heartbeat) NoteRoundTrip(peer, *frame.heartbeat);
+  const bool loses_errands = around_.stalled_owners.loses_errands();
   const bool delays =
       around_.swarm.late_errand_ppm != 0 && !frame.forwards.empty() && !around_.network.is_calm();
-  if (!around_.swarm.is_sabotaged && !delays) return PostFrame(peer, frame);
+  if (!around_.swarm.is_sabotaged && !delays && !loses_errands) return PostFrame(peer, frame);
   if (IsBroken(Rule::kIgnoreReplicaIds)) return OnFrameForAnyone(peer, frame);
   node::Frame taken = frame;
+  if (loses_errands) {
+    std::erase_if(taken.forwards, [](const node::Forward& forward) {
+      return std::holds_alternative<node::Errand>(forward.operation);
+    });
+  }
   if (delays) DelayErrands(peer, taken);
   if (IsBroken(Rule::kForwardOnce)) {
     for (node::Forward& forward : taken.forwards) forward.relay = false;
@@ -70,6 +82,23 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
   if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
   Abstain(taken);
   PostFrame(peer, taken);
+}
+
+// Measures as node::LinkMeter does, for which 3 ms above the shortest round trip mean a queue.
+void Process::NoteRoundTrip(NodeId peer, const node::Heartbeat& heartbeat) {
+  constexpr Duration kMargin = std::chrono::milliseconds(3);
+  if (!heartbeat.speed || !heartbeat.shard.is_first() || !heartbeat.seen_ago) return;
+  const Duration age = Now().time_since_epoch() - Duration(heartbeat.seen);
+  if (heartbeat.seen == 0 || age < Duration::zero()) return;
+  const Duration round_trip = std::max(age - *heartbeat.seen_ago, Duration::zero());
+  const Duration least = options_.clock.At(2 * around_.swarm.distance) - options_.clock.At({});
+  if (round_trip + kMargin < least) understated_peers_.insert(peer);
+}
+
+bool Process::AreAllRoundTripsUnderstated() const {
+  const topology::Topology* topology = node().topology();
+  return topology != nullptr && !understated_peers_.empty() &&
+         understated_peers_.size() + 1 >= topology->members.size();
 }
 
 // Some errands arrive late, or now and once more later, as when one copy has gone by a relay.

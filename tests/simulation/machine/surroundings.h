@@ -1,6 +1,7 @@
 // What every part of a simulated cluster shares.
 #pragma once
 
+#include "tests/simulation/machine/stalled_owners.h"
 #include "tests/simulation/rules/catch_up.h"
 #include "tests/simulation/rules/consensus.h"
 #include "tests/simulation/rules/ledger.h"
@@ -8,6 +9,7 @@
 #include "tests/simulation/world/links.h"
 #include "tests/simulation/world/network.h"
 #include "tests/simulation/world/swarm.h"
+#include "tests/simulation/world/tally.h"
 #include "tests/simulation/world/wall_clocks.h"
 #include "tests/simulation/world/world.h"
 
@@ -23,6 +25,8 @@ struct Surroundings {
   Consensus& consensus;
   WallClocks& clocks;
   CatchUpRules& catch_up;
+  Tally& tally;
+  StalledOwners& stalled_owners;
 
   // One write of a disk.
   [[nodiscard]] Duration DrawWriteTime() const {

@@ -193,6 +193,30 @@ void DrawHangs(Draw& draw, Swarm& swarm) {
   if (draw.Coin()) swarm.max_unapplied_bytes = draw.Between(1000, 20'000);
 }
 
+// A node misses what the logs forget. When it returns, its first shard handles each heartbeat later
+// than its other shards do.
+void StageSlowFirstShard(Draw& draw, Swarm& swarm) {
+  swarm.tries_readiness = true;
+  swarm.first_shard_lag = draw.Between(milliseconds(10), milliseconds(40));
+  swarm.log_budget = swarm.replicas.small_log_bytes = 0;
+  swarm.flush_every = std::min<Duration>(swarm.flush_every, milliseconds(200));
+}
+
+// The applier of an owner with open intents hangs. The run lasts until it is the owner again.
+void StageStalledOwner(Draw& /*draw*/, Swarm& swarm) {
+  swarm.stalls_owner_of_intents = true;
+  swarm.stall_pause = swarm.handback.first = seconds(1);
+  swarm.safety_phase = std::max<Duration>(swarm.safety_phase, seconds(20));
+}
+
+// The first shard of the system group's leader hangs, in a cluster with more nodes than voters.
+void StageStuckSystemLeader(Draw& draw, Swarm& swarm) {
+  if (!swarm.hangs.strikes()) DrawHangs(draw, swarm);
+  swarm.hangs_system_leader = true;
+  swarm.nodes = std::max(swarm.nodes, 6U);
+  swarm.replication = 3;
+}
+
 // Each is drawn from chance of its own, and then with a likelihood of one in four. A new one is a
 // line here, a function above, fields of the swarm, and whoever strikes: nemesis.cc, if it strikes
 // now and then.
@@ -200,6 +224,9 @@ struct Fault {
   std::string_view name;
   void (*draw)(Draw& draw, Swarm& swarm);
   bool is_left_out_of_sabotage = false;
+
+  // True if no seed draws it. A regression test names it, to make its scenario likely.
+  bool is_staged = false;
 };
 constexpr std::array kFaults = {
     Fault{"pair-cuts", DrawPairCuts},
@@ -216,6 +243,9 @@ constexpr std::array kFaults = {
     Fault{"slow-disks", DrawSlowDisks, true},
     Fault{"hangs", DrawHangs, true},
     Fault{"preferences", DrawPreferences, true},
+    Fault{.name = "slow-first-shard", .draw = StageSlowFirstShard, .is_staged = true},
+    Fault{.name = "stalled-owner", .draw = StageStalledOwner, .is_staged = true},
+    Fault{.name = "stuck-system-leader", .draw = StageStuckSystemLeader, .is_staged = true},
 };
 
 void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
@@ -223,8 +253,8 @@ void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
   for (const Fault& fault : kFaults) {
     Random random(options.seed ^ Hash64(fault.name));
     Draw draw(random);
-    const bool is_drawn =
-        draw.Between(1, 4) == 1 && !(fault.is_left_out_of_sabotage && options.spares_data);
+    const bool is_drawn = draw.Between(1, 4) == 1 && !fault.is_staged &&
+                          !(fault.is_left_out_of_sabotage && options.spares_data);
     if (is_drawn || named.contains(std::string(fault.name))) fault.draw(draw, swarm);
   }
 }

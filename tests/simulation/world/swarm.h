@@ -114,6 +114,11 @@ struct Swarm {
 
   bool tries_readiness = false;  // See Trials::StopWhenReady().
 
+  // These three stage the rare scenarios of regression tests. swarm.cc explains them.
+  Duration first_shard_lag{};
+  bool stalls_owner_of_intents = false;
+  bool hangs_system_leader = false;
+
   // Who is where: steps of the oracle, and the time after which it wants something else.
   Plague steps = {};
 
@@ -175,6 +180,8 @@ struct SwarmOptions {
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
 // "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
 // "aged", "readiness", "damage", "slow-disks", "hangs", "replication", "preferences".
+// A seed has the following only if they are named: "slow-first-shard", "stalled-owner",
+// "stuck-system-leader".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 }  // namespace kvd::simulation

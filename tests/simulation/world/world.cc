@@ -28,6 +28,14 @@ void World::After(Duration delay, Action action) {
 
 bool World::Step() {
   if (events_.empty() || failure_) return false;
+  if (steps_ == max_steps_) {
+    Fail(FailureKind::kNoProgress,
+         fmt::format("the run has used up its budget of {} simulated steps; "
+                     "replay it with --trace to see what keeps repeating",
+                     max_steps_));
+    return false;
+  }
+  ++steps_;
   // The queue only shows its first element; it is popped before anyone can look again.
   Event event = std::move(const_cast<Event&>(events_.top()));
   events_.pop();

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <optional>
 #include <queue>
 #include <string>
@@ -34,6 +35,10 @@ class World {
   // `shown_now`: where the time is shown, in ns, to whoever may have to tell of a crash.
   World(uint64_t seed, bool prints_trace, volatile int64_t* shown_now = nullptr)
       : random_(seed), prints_trace_(prints_trace), shown_now_(shown_now) {}
+
+  // The world fails instead of letting more than `max_steps` events happen in all.
+  void LimitSteps(uint64_t max_steps) { max_steps_ = max_steps; }
+  [[nodiscard]] uint64_t steps() const { return steps_; }
 
   // Since the world began.
   [[nodiscard]] Duration now() const { return now_; }
@@ -78,6 +83,8 @@ class World {
   volatile int64_t* const shown_now_;
   Duration now_{};
   uint64_t sequence_ = 0;
+  uint64_t steps_ = 0;
+  uint64_t max_steps_ = std::numeric_limits<uint64_t>::max();
   uint64_t steps_at_now_ = 0;
   uint64_t digest_ = 0;
   std::priority_queue<Event> events_;
