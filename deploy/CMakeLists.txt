@@ -2,6 +2,7 @@
 include(GNUInstallDirs)
 
 install(TARGETS kvd kvctl RUNTIME COMPONENT programs)
+include(runtime.cmake)
 install(PROGRAMS kvd-redis-copy TYPE BIN COMPONENT programs)
 install(FILES kvd-redis-copy.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT programs)
 # Made by the target `man`, where there is one.
@@ -72,8 +73,12 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 foreach(file postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
 endforeach()
-# What a debugger needs goes into a package of its own.
+# What a debugger needs goes into a package of its own. It is found by a build ID, which not every
+# compiler asks the linker for.
 set(CPACK_DEBIAN_DEBUGINFO_PACKAGE ON)
+foreach(program kvd kvctl)
+  target_link_options(${program} PRIVATE LINKER:--build-id=sha1)
+endforeach()
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
   OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 set(CPACK_INSTALL_CMAKE_PROJECTS

@@ -25,14 +25,18 @@ if [[ -n "${CONDA_PREFIX:-}" ]] &&
   export CMAKE_PREFIX_PATH="$environment${CMAKE_PREFIX_PATH:+:$CMAKE_PREFIX_PATH}"
 fi
 
+# Where install-toolchain puts GCC and CMake. They are for the system's libraries, so an environment
+# keeps its own.
+toolchain="${XDG_DATA_HOME:-${HOME:-}/.local/share}/kvd/toolchain"
+if [[ -z "$environment" && -d "$toolchain/bin" && "$PATH" != "$toolchain/bin:"* ]]; then
+  PATH="$toolchain/bin:$PATH"
+fi
+
 # packages_of SECTION: the Debian packages below [SECTION] in packages.txt.
 packages_of() {
   sed -n "/^\[$1\]/,/^\[/p" "$root/deploy/packages.txt" |
     sed -e 's/#.*//' -e '/^\[/d' -e 's/[[:space:]]//g' -e '/^$/d'
 }
-
-# For programs that other machines install: a newer compiler's would need its newer libstdc++.
-use_debians_compiler() { export CC="${CC:-/usr/bin/gcc}" CXX="${CXX:-/usr/bin/g++}"; }
 
 # In bytes. A container sees the memory of the whole machine in /proc, and its own limit in /sys.
 available_memory() {

@@ -4,9 +4,9 @@ name: kvd
 channels: [conda-forge]
 dependencies:
   # ./deploy/demo
-  - gxx
+  - gxx >=16
   - binutils
-  - cmake
+  - cmake >=4.4
   - ninja
   - pkg-config
   - ccache

@@ -1,4 +1,12 @@
 # What find_package(kvd) reads: the target kvd::client, and the libraries that it needs.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  set(kvd_FOUND FALSE)
+  set(kvd_NOT_FOUND_MESSAGE "kvd's library needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is \
+GCC ${CMAKE_CXX_COMPILER_VERSION}. Configure a new build folder with CXX set to a newer compiler. \
+deploy/install-toolchain in kvd's sources installs one.")
+  return()
+endif()
+
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)  # Before gRPC, whose targets name Threads::Threads.
 find_package(Protobuf CONFIG QUIET)

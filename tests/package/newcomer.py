@@ -5,12 +5,12 @@
 
 By the commands of the guides: installs it, tries one node, founds a secure cluster of three,
 lets a fourth node join and leave, restarts one, and sets up the nightly backup. Then removes and
-purges the package. Then, on another fresh Debian, installs the library, and builds and runs the
-program of client/README.md.
+purges the package. Then, on another fresh Debian, installs the library and the compiler, and
+builds and runs the program of client/README.md.
 
-Needs root, debootstrap, systemd-nspawn and apt's mirror. The Debian is made below build/newcomer
-the first time, and copied from there. It boots with a network of its own: no port is anybody
-else's, and nothing is left running.
+Needs root, debootstrap, systemd-nspawn, micromamba and apt's mirror. The Debian is made below
+build/newcomer the first time, and copied from there. It boots with a network of its own: no port is
+anybody else's, and nothing is left running.
 """
 
 import argparse
@@ -61,7 +61,8 @@ def fresh_debian() -> None:
 def in_debian(command: str) -> str:
     """With the network of this machine, hence before it boots."""
     print(f"$ {command}", flush=True)
-    said = run("chroot", ROOT, "sh", "-c", f"({command}) 2>&1 || echo FAILED",
+    said = run("unshare", f"--mount-proc={ROOT}/proc", "chroot", ROOT,
+               "sh", "-c", f"({command}) 2>&1 || echo FAILED",
                env={"PATH": os.defpath + ":/usr/sbin:/sbin", "DEBIAN_FRONTEND": "noninteractive"})
     check("FAILED" not in said, f"{command} succeeds:\n{said}")
     return said
@@ -187,15 +188,26 @@ def remove(machine: Machine) -> None:
 # ---- A program of theirs
 
 
+def install_toolchain() -> str:
+    """Returns the command that puts it on the PATH."""
+    micromamba = shutil.which("micromamba") or sys.exit("newcomer: install micromamba first")
+    run("install", micromamba, ROOT / "usr/bin")
+    authorities = "etc/ssl/certs/ca-certificates.crt"
+    run("install", "-D", "-m", "644", f"/{authorities}", ROOT / authorities)
+    shutil.copytree(CHECKOUT / "deploy", ROOT / "tmp/deploy")
+    return in_debian("HOME=/root /tmp/deploy/install-toolchain").splitlines()[-1]
+
+
 def use_library(package: Path) -> None:
     """Its node runs outside, for only the library is installed."""
     fresh_debian()
-    install(package, "apt install ./libkvd-dev_*.deb g++ pkg-config")
+    install(package, "apt install ./libkvd-dev_*.deb pkg-config")
+    export = install_toolchain()
     page = (CHECKOUT / "client/README.md").read_text()
     program, command = (re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL)[0]
                         for language in ("cpp", "sh"))
     (ROOT / "tmp/hello.cc").write_text(program.replace(":7400", ":7600"))
-    in_debian(f"cd /tmp && {command}")
+    in_debian(f"{export} && cd /tmp && {command}")
     node = subprocess.Popen(
         [CHECKOUT / "build/packages/bin/kvd", "--dev", "--listen", "127.0.0.1:7600"],
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
