@@ -1,4 +1,5 @@
-# Runs .ci/run on Debian 12, and attaches the archive and the packages to the release of a tag.
+# Runs .ci/run on Debian 12 with GCC 16 and CMake 4.4, and attaches the archive and the packages to
+# the release of a tag.
 name: ci
 "on":
   pull_request:
@@ -8,7 +9,7 @@ permissions: { contents: read }
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     # Tests make mounts, network namespaces and roots of other systems.
     container: { image: "debian:12", options: --privileged --init }
     steps:
@@ -28,8 +29,11 @@ jobs:
           folder="https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$VERSION"
           curl -fsS "$folder/apache-maven-$VERSION-bin.tar.gz" | tar -xz -C /opt
           echo "/opt/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: { init-shell: none }
+      - run: |
+          ./deploy/install-toolchain
+          echo "$HOME/.local/share/kvd/toolchain/bin" >>"$GITHUB_PATH"
       # setup-python has no builds for Debian. The link keeps conda-forge's libraries from CMake.
       - run: |
           micromamba create -y -p "$HOME/python" -c conda-forge python=3.15 pip
@@ -39,11 +43,12 @@ jobs:
           KVD_CI_BASE: >-
             ${{ github.event.pull_request.base.sha
             || !github.event.created && !github.event.forced && github.event.before || '' }}
+      # The released kvd-dbgsym gets line tables, which costs another build.
       - if: github.ref_type == 'tag'
         run: |
           grep -F "project(kvd VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
-          bash .ci/run package
-          ./deploy/build-packages
+          bash .ci/full package archive
+          CXXFLAGS="-g1 -fdebug-prefix-map=$PWD=." ./deploy/build-packages
       - if: github.ref_type == 'tag'
         uses: actions/upload-artifact@v7
         with:
