@@ -6,12 +6,14 @@
 #pragma once
 
 #include <concepts>
+#include <expected>
 #include <utility>
 #include <variant>
 
 #include "client/error.h"
 #include "client/kvctl/cli/exit_code.h"
 #include "client/kvctl/cli/failure.h"
+#include "common/check.h"
 #include "common/status.h"
 
 namespace kvd::kvctl {
@@ -21,27 +23,30 @@ template <typename T = std::monostate>
 class [[nodiscard]] Result {
  public:
   // The constructors are implicit, so that a function can return a value or an error directly.
-  Result(T value) : held_(std::in_place_index<0>, std::move(value)) {}
-  Result(Failure failure) : held_(std::in_place_index<1>, std::move(failure)) {}
+  Result(T value) : held_(std::in_place, std::move(value)) {}
+  Result(Failure failure) : held_(std::unexpect, std::move(failure)) {}
   Result(const client::Error& error) : Result(FromError(error)) {}
   template <std::same_as<std::monostate> NoValue>
   Result(const Result<NoValue>& failed) : Result(failed.status()) {}  // REQUIRES: !failed.ok().
 
-  [[nodiscard]] bool ok() const { return held_.index() == 0; }
+  [[nodiscard]] bool ok() const { return held_.has_value(); }
   [[nodiscard]] ExitCode exit_code() const { return ok() ? ExitCode::kDone : status().exit_code; }
 
   // The failure. Named as in StatusOr, so that KVD_ASSIGN_OR_RETURN works. REQUIRES: !ok().
-  [[nodiscard]] const Failure& status() const { return std::get<1>(held_); }
+  [[nodiscard]] const Failure& status() const {
+    KVD_CHECK(!ok(), "status() of a result that has a value");
+    return held_.error();
+  }
 
   // REQUIRES: ok().
-  const T& operator*() const& { return std::get<0>(held_); }
-  T& operator*() & { return std::get<0>(held_); }
-  T&& operator*() && { return std::get<0>(std::move(held_)); }
+  const T& operator*() const& { return held_.value(); }
+  T& operator*() & { return held_.value(); }
+  T&& operator*() && { return std::move(held_.value()); }
   const T* operator->() const { return &**this; }
   T* operator->() { return &**this; }
 
  private:
-  std::variant<T, Failure> held_;
+  std::expected<T, Failure> held_;
 };
 
 inline Result<> Ok() {
