@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/large_variant.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/node/core/effects.h"
@@ -81,7 +82,7 @@ struct DropResult {
 
 using Flushed = node::Flushed;
 
-using Report = std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult,
+using Report = LargeVariant<Durable, Stored, partition::Applied, ReadResult, ScanResult,
                             EventsResult, FetchResult, ChunkResult, WriteResult, InstallResult,
                             SweepResult, DropResult, Flushed, node::CheckResult, PartsResult>;
 using Reports = std::vector<Report>;

@@ -14,7 +14,7 @@ kvd_module(server/node
           cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/errand_reply.cc core/liveness_reports.cc core/operation.cc
           core/outvoted.cc core/progress_meter.cc core/request_table.cc core/unaccepted_parts.cc
-          core/ranges.cc core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
+          core/ranges.cc core/scan.cc core/shard.cc core/validation.cc core/variants.cc core/view.cc core/watch.cc
           event_log/event_logs.cc
           expiry/expiry.cc expiry/sweep_pace.cc
           locks/claim.cc locks/lock_table.cc

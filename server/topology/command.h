@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/large_variant.h"
 #include "server/topology/topology.h"
 
 namespace kvd::topology {
@@ -172,7 +173,7 @@ struct ChangePreference {
 };
 
 using Command =
-    std::variant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
+    LargeVariant<AddMembers, StartLeave, StartRemove, StartReplace, ReplaceWiped, StartRebalance,
                  StartReplication, NoteCard, SetVoters, FinishJoin, FinishRemoval, FinishJob,
                  StartAbort, RaiseLevel, StartRenewal, CancelRenewal, ChangeAccess,
                  ChangeMaintenance, ChangeStandbys, ChangePreference>;

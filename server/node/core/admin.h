@@ -14,6 +14,7 @@
 
 #include "common/clock.h"
 #include "common/copy_claim.h"
+#include "common/large_variant.h"
 #include "common/standby.h"
 #include "server/topology/topology.h"
 
@@ -194,10 +195,11 @@ struct SetPreference {
 
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
-  std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims,
-               VerifyPartition, SetAccess, SetMaintenance, SetStandby, StandbyProgress,
-               SetPreference>
-      request;
+  using Request = LargeVariant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy,
+                               ListCopyClaims, VerifyPartition, SetAccess, SetMaintenance,
+                               SetStandby, StandbyProgress, SetPreference>;
+
+  Request request;
   uint32_t access_revision = 0;  // As in partition::Command.
 
   // Whether it changes the topology without a job.

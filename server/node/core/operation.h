@@ -15,6 +15,7 @@
 #include <utility>
 #include "common/clock.h"
 #include "common/features.h"
+#include "common/large_variant.h"
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/core/admin.h"
@@ -56,7 +57,7 @@ struct CountReplicas {
 };
 
 using Operation =
-    std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut, Errand,
+    LargeVariant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut, Errand,
                  GetParts, CountReplicas, RangeRead, EventLogRead, EventLogTrim>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
@@ -100,7 +101,7 @@ inline constexpr uint64_t kOverheadPerKey = 512;
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, the requests of copies with
 // CopyClaims, VerifyPartition with a Verification, and other admin requests with Jobs.
-using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
+using Result = LargeVariant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
                             ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims, Verification,
                             FoundParts, StandbyState, RangesRead, EventLogPage, EventLogTrimmed>;
 

@@ -13,6 +13,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/large_variant.h"
 #include "common/slowness.h"
 #include "server/node/core/key_lookup.h"
 #include "server/node/core/messages.h"
@@ -80,7 +81,7 @@ struct NoteRoute {
 
 template <typename... Route>
 struct NoteRoutes {
-  using Note = std::variant<typename Route::Type...>;
+  using Note = LargeVariant<typename Route::Type...>;
 
   template <typename T>
   static constexpr bool GoesTo(Receiver to) {

@@ -12,6 +12,7 @@
 
 #include <utility>
 #include "common/clock.h"
+#include "common/large_variant.h"
 #include "common/types.h"
 #include "server/node/core/found.h"
 #include "server/node/core/ranges.h"
@@ -178,7 +179,7 @@ struct ReadKept {
 // A node's request to the owner of a partition. Each may be repeated, or arrive late.
 // errand_reply.h has the replies.
 struct Errand {
-  using Step = std::variant<partition::Prepare, partition::Finish, Ask, Hold, Release,
+  using Step = LargeVariant<partition::Prepare, partition::Finish, Ask, Hold, Release,
                             partition::Mark, Resume, RangeHold, ReadKept>;
 
   PartitionId partition;

@@ -39,7 +39,7 @@ namespace kvd::node {
 class RequestRouter {
  public:
   // The executor for each kind of operation, indexed like the alternatives of variant Operation.
-  using Executors = std::array<Executor*, std::variant_size_v<Operation>>;
+  using Executors = std::array<Executor*, std::variant_size_v<Operation::Base>>;
 
   // `retry_every`: the retry interval for requests without a reachable owner. `client_id`: the
   // client id in request ids that this node adds to writes.

@@ -1,0 +1,6 @@
+// Instantiates the module's large variants. See common/large_variant.h.
+
+#include "common/large_variant_members.h"
+#include "server/topology/command.h"
+
+template class kvd::OutOfLine<kvd::topology::Command::Base>;
