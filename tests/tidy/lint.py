@@ -55,14 +55,21 @@ def units_of(paths: set[str], texts: dict[str, str], compilations: list[Compilat
     return sorted(units.values(), key=lambda unit: -len(unit.lines))
 
 
+def library_flags(compiler: str) -> list[str]:
+    """What makes clang use the libstdc++ of a GCC that deploy/install-toolchain has installed."""
+    config = Path(compiler).with_name("clang++.cfg")
+    return [f"--config={config}"] if config.is_absolute() and config.exists() else []
+
+
 def lint(root: Path, unit: Unit, is_quick: bool) -> list[Finding]:
     with tempfile.NamedTemporaryFile("w", suffix=".cc", encoding="utf-8") as source:
         source.write("\n".join(unit.lines) + "\n")
         source.flush()
         checks = [f"--checks={_TEST_CHECKS}"] if unit.compilation.path.startswith("tests/") else []
+        compiler, *flags = unit.compilation.flags
         ran = subprocess.run(
             ["clang-tidy-22", "--quiet", f"--config-file={root}/.clang-tidy", *checks, source.name,
-             "--", *unit.compilation.flags[1:], *_FLAGS, *(_QUICK if is_quick else ())],
+             "--", *library_flags(compiler), *flags, *_FLAGS, *(_QUICK if is_quick else ())],
             cwd=unit.compilation.folder, text=True, capture_output=True, check=False)
     findings: list[Finding] = []
     for file, number, kind, message in _MESSAGE.findall(ran.stdout):
