@@ -1,9 +1,15 @@
-# kvd is written for CMake 4.4 and GCC 16. It must also build with only the packages of Debian 12.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(kvd VERSION 0.15.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
 
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "kvd needs Linux, and this is ${CMAKE_SYSTEM_NAME}")
+endif()
+
+if((CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "kvd needs GCC 16 or clang 22, but ${CMAKE_CXX_COMPILER} has the version "
+    "${CMAKE_CXX_COMPILER_VERSION}. ${PROJECT_SOURCE_DIR}/deploy/install-toolchain installs GCC 16. "
+    "Then configure a new build folder, because CMake keeps its compiler.")
 endif()
 
 set(CMAKE_CXX_STANDARD 23)  # The installed headers of the client need only C++20.
@@ -20,6 +26,7 @@ option(KVD_PROGRAMS "Build kvd, kvctl and tests, not only the C++ client" ${PROJ
 option(KVD_TESTS "Build the tests, benchmarks and the simulator" ON)
 option(KVD_STATIC_GRPC "Build gRPC into kvd and kvctl, which makes them faster" ON)
 option(KVD_WERROR "Treat warnings as errors" OFF)
+option(KVD_ASSERTIONS "Let the standard library check indexes, optionals and the like" OFF)
 option(KVD_FUZZ "Build the fuzz targets (clang only)" OFF)
 set(KVD_SANITIZE "" CACHE STRING "Sanitizers for every target, as for -fsanitize=")
 
@@ -43,6 +50,9 @@ if(PROJECT_IS_TOP_LEVEL)  # No program names the folders that it was built in.
 endif()
 if(KVD_HAS_LLD)
   add_link_options(-fuse-ld=lld)
+endif()
+if(KVD_ASSERTIONS)
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)
 endif()
 if(KVD_SANITIZE)
   add_compile_options(-fsanitize=${KVD_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
@@ -87,14 +97,10 @@ if(KVD_PROGRAMS)
   target_compile_options(kvd_options INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion $<$<BOOL:${KVD_WERROR}>:-Werror>
     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
-  # Newer versions of GCC take the contents of an empty std::optional for used, in hundreds of lines.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-    target_compile_options(kvd_options INTERFACE -Wno-maybe-uninitialized)
-  endif()
-  # Debian's abseil includes <ciso646>, about which newer versions of libstdc++ warn.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)  # GCC, or a clang that uses its library.
-    target_compile_options(kvd_options INTERFACE -Wno-cpp)
-  endif()
+  # GCC takes the contents of an empty std::optional for used, in hundreds of lines.
+  target_compile_options(kvd_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  # Debian's abseil includes <ciso646>, about which libstdc++ warns, also in generated code.
+  add_compile_options(-Wno-cpp)
   # It deprecates the only way to lock a mutex that Debian's abseil has.
   if(absl_VERSION VERSION_GREATER_EQUAL 20250814)
     target_compile_options(kvd_options INTERFACE -Wno-deprecated-declarations)
@@ -112,38 +118,9 @@ if(KVD_SANITIZE MATCHES thread)
   link_libraries(kvd_witness $<TARGET_OBJECTS:kvd_witness_options>)
 endif()
 
-# Less optimization compiles sooner. KVD_COOL is for code that takes little of an operation's time,
-# and KVD_COLD for code that sets a process up.
-set(KVD_COOL $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
-set(KVD_COLD $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
-if(KVD_SANITIZE AND NOT KVD_FUZZ)
-  set(KVD_COOL -O0)
-  set(KVD_COLD -O0)
-endif()
-
-# kvd_module(<folder> [EXCEPTIONS] SOURCES ... DEPS ... PRIVATE ...)
-#
-# A module is a folder, a library and an alias of one name: server/ring is kvd_server_ring and
-# kvd::ring. DEPS may be included from its headers, PRIVATE only from its sources. Both lists go to
-# modules.txt, which tests/tidy compares with the includes. EXCEPTIONS is for modules that catch those
-# of a library, and for the C++ client, whose users may throw.
-file(WRITE ${PROJECT_BINARY_DIR}/modules.txt "")
-function(kvd_module folder)
-  cmake_parse_arguments(MODULE "EXCEPTIONS" "" "SOURCES;DEPS;PRIVATE" ${ARGN})
-  string(REPLACE "/" "_" target kvd_${folder})
-  string(REGEX REPLACE ".*/" "" name ${folder})
-  list(TRANSFORM MODULE_SOURCES PREPEND ${PROJECT_SOURCE_DIR}/${folder}/)
-  add_library(${target} STATIC ${MODULE_SOURCES})
-  add_library(kvd::${name} ALIAS ${target})
-  target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR})
-  target_compile_features(${target} PUBLIC cxx_std_20)
-  target_link_libraries(${target} PUBLIC ${MODULE_DEPS} PRIVATE ${MODULE_PRIVATE} kvd_options)
-  if(NOT MODULE_EXCEPTIONS)
-    target_compile_options(${target} PRIVATE -fno-exceptions)
-  endif()
-  string(REPLACE ";" " " line "${folder}: ${MODULE_DEPS} | ${MODULE_PRIVATE}")
-  file(APPEND ${PROJECT_BINARY_DIR}/modules.txt "${line}\n")
-endfunction()
+include(deploy/optimization.cmake)
+include(deploy/precompiled.cmake)
+include(deploy/module.cmake)
 
 # kvd_page(<program> <file> <word>...)
 #

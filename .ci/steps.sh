@@ -13,6 +13,8 @@ cd "$root" || exit
 
 readonly script logs="$root/build/ci"
 export KVD_WERROR=ON
+# The sanitizers do not run on every push, so the standard library checks its preconditions instead.
+export KVD_ASSERTIONS=ON
 declare -a steps
 declare -A limits=() running=()
 table=()

@@ -4,13 +4,12 @@ if(NOT KVD_PROGRAMS)  # The client reads no cluster files, and needs no YAML.
   return()
 endif()
 
-kvd_module(config EXCEPTIONS
+kvd_module(config EXCEPTIONS COLD
   SOURCES access_rules.cc cluster_id.cc diagnostic.cc facts.cc host_port.cc identity_pattern.cc
           load.cc parse.cc print.cc resolve.cc rule_comparison.cc rules.cc sample.cc
           section.cc suggest.cc units.cc which_node.cc yaml_tree.cc
   DEPS kvd::common
   PRIVATE kvd::unicode absl::cleanup absl::strings fmt::fmt yaml-cpp::yaml-cpp)
-target_compile_options(kvd_config PRIVATE ${KVD_COLD})
 
 # Access rules match identities and keys for every operation.
-set_source_files_properties(access_rules.cc identity_pattern.cc PROPERTIES COMPILE_OPTIONS -O2)
+set_source_files_properties(access_rules.cc identity_pattern.cc PROPERTIES COMPILE_OPTIONS "${KVD_NOT_COLD}")

@@ -15,6 +15,7 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 # another checkout hits only by the preprocessed text. CCACHE_DEPEND would switch that off.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros  # Otherwise it skips users of precompiled headers.
+export CCACHE_PCH_EXTSUM=1  # See deploy/precompile.
 
 # The folder of the active environment of deploy/environment.yaml. Empty: the system's libraries.
 # Other environments often have gRPC, but not the rest.
@@ -62,13 +63,17 @@ build_jobs() {
 # configure PRESET FOLDER CMAKE-OPTION...: prepares build/FOLDER; speaks only if it fails. The sources
 # in `edited`, one per line, are compiled alone.
 configure() {
-  local preset="$1" folder="$root/build/$2" wanted
+  local preset="$1" folder="$root/build/$2" wanted tools
   shift 2
   [[ -z "${KVD_WERROR:-}" ]] || set -- "-DKVD_WERROR=$KVD_WERROR" "$@"
-  # CMake would keep the compiler and the libraries that it found in another environment.
-  [[ "$(cat "$folder/environment" 2>/dev/null)" == "$environment" ]] || rm -rf "$folder"
+  set -- "-DKVD_ASSERTIONS=${KVD_ASSERTIONS:-OFF}" "$@"
+  # CMake would keep the compiler and the libraries that it found before.
+  # shellcheck disable=SC2086  # CXX may have options.
+  tools="$environment $(type -P ${CXX:-c++}; ${CXX:-c++} --version 2>&1 | sed -n 1p || echo none)"
+  [[ "$(cat "$folder/environment" 2>/dev/null)" == "$tools" ]] ||
+    rm -rf "$folder"/{CMakeCache.txt,CMakeFiles,configured}
   mkdir -p "$folder"
-  echo "$environment" >"$folder/environment"
+  echo "$tools" >"$folder/environment"
   # CMake takes longer than an edited source. The build runs it by itself if one of its files changes.
   wanted="$preset $* ${edited:-} $(<"$root/CMakePresets.json")"
   if [[ "$folder/configured" -nt "$folder/CMakeCache.txt" && "$(<"$folder/configured")" == "$wanted" ]]; then

@@ -40,9 +40,9 @@ kvd_proto(kvd_proto ${public} kvd/peer/v1/peer.proto)
 
 kvd_proto(kvd_health_proto grpc/health/v1/health.proto)
 
-target_compile_options(kvd_health_proto PRIVATE ${KVD_COOL})
+target_compile_options(kvd_health_proto PRIVATE ${KVD_COLD})
 foreach(stem google/rpc/error_details.pb kvd/v1/admin.pb kvd/v1/cluster.pb kvd_proto_services)
-  set_source_files_properties(${KVD_GENERATED}/${stem}.cc PROPERTIES COMPILE_OPTIONS ${KVD_COOL})
+  set_source_files_properties(${KVD_GENERATED}/${stem}.cc PROPERTIES COMPILE_OPTIONS "${KVD_COLD}")
 endforeach()
 
 # For clients in other languages, which generate theirs.

@@ -2,7 +2,18 @@ find_package(GTest CONFIG REQUIRED)
 find_package(rapidcheck CONFIG REQUIRED)
 find_package(benchmark CONFIG REQUIRED)
 include(GoogleTest)
-include(precompiled.cmake)
+
+# Test code is not optimized. Without exceptions it compiles a fifth sooner.
+set(options -O0)
+if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # Otherwise each std::move and std::forward becomes a function.
+  list(APPEND options -ffold-simple-inlines)
+  # GCC finds little garbage in a unit of tests, so let it collect only above 768 MiB.
+  list(APPEND options --param=ggc-min-heapsize=786432)
+endif()
+set(gtest LIBRARIES GTest::gmock HEADERS <gmock/gmock.h> <gtest/gtest.h>)
+kvd_add_kind(test OPTIONS ${options} -fno-exceptions ${gtest})
+kvd_add_kind(throwing_test OPTIONS ${options} ${gtest})
 
 # The Python that belongs to the libraries. Another one earlier in PATH does not see their modules.
 find_program(KVD_PYTHON python3 HINTS /usr/bin REQUIRED)
@@ -27,7 +38,11 @@ function(kvd_test_program name)
   cmake_parse_arguments(TEST "EXCEPTIONS;SEPARATE" "" "SOURCES;DEPS;LONG" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main)
-  kvd_precompiled(${name} ${TEST_EXCEPTIONS})
+  if(TEST_EXCEPTIONS)
+    kvd_compile_as(${name} throwing_test)
+  else()
+    kvd_compile_as(${name} test)
+  endif()
   foreach(source IN LISTS TEST_SOURCES)
     cmake_path(ABSOLUTE_PATH source)
     file(APPEND ${PROJECT_BINARY_DIR}/test_sources.txt "${name} ${source}\n")
@@ -46,7 +61,8 @@ function(kvd_test name)
   if(NOT TEST_SEPARATE)
     set(label LABELS single)
     add_test(NAME ${name} COMMAND ${name} --gtest_shuffle)
-    set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+    # The limit only ends a hang. Most of these tests compute, and a busy machine must not fail them.
+    set_tests_properties(${name} PROPERTIES TIMEOUT 2400)
   endif()
   set(discovery DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60)
   if(NOT TEST_LONG)
@@ -56,14 +72,6 @@ function(kvd_test name)
   list(JOIN TEST_LONG ":" long)
   gtest_discover_tests(${name} TEST_FILTER "-${long}" ${discovery} PROPERTIES TIMEOUT 300 ${label})
   gtest_discover_tests(${name} TEST_FILTER "${long}" ${discovery} PROPERTIES TIMEOUT 1200 LABELS long)
-endfunction()
-
-# kvd_long_test(<name> SOURCES ... DEPS ...): a GoogleTest program that is one long test.
-function(kvd_long_test name)
-  kvd_test_program(${name} ${ARGN})
-  kvd_build_for_long_tests(${name})
-  add_test(NAME ${name} COMMAND ${name} --gtest_shuffle)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 1200 LABELS long)
 endfunction()
 
 # kvd_python_test(<name> <script> [ARGS ...] [PROPERTIES ...]): a script of this folder, run by

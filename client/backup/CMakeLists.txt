@@ -5,4 +5,3 @@ kvd_module(client/backup
           key_index.cc restore_scope.cc
   DEPS kvd::client kvd::common kvd::files absl::int128
   PRIVATE kvd::machine absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto PkgConfig::ZSTD)
-target_compile_options(kvd_client_backup PRIVATE ${KVD_COOL})

@@ -1,5 +1,4 @@
-kvd_module(client/files
+kvd_module(client/files COLD
   SOURCES file.cc
   DEPS kvd::common
   PRIVATE kvd::machine)
-target_compile_options(kvd_client_files PRIVATE ${KVD_COLD})

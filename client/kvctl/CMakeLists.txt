@@ -1,4 +1,4 @@
-kvd_module(client/kvctl
+kvd_module(client/kvctl COLD
   SOURCES run.cc
           access/missing_grant.cc
           access/commands_access.cc access/password.cc access/policy_editor.cc
@@ -68,7 +68,6 @@ kvd_module(client/kvctl
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
        kvd::unicode absl::synchronization nlohmann_json::nlohmann_json
   PRIVATE kvd::machine kvd::version absl::strings absl::time fmt::fmt OpenSSL::Crypto PkgConfig::EDIT)
-target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COOL})
 
 add_executable(kvctl main.cc)
 kvd_link_first(kvctl client load formats)

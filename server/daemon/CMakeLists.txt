@@ -1,4 +1,4 @@
-kvd_module(server/daemon EXCEPTIONS
+kvd_module(server/daemon EXCEPTIONS COLD
   SOURCES background.cc instance.cc run.cc stop.cc
           data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
           data/cache_advisor.cc data/cold_start.cc data/renewal.cc data/verify_records.cc
@@ -18,7 +18,6 @@ kvd_module(server/daemon EXCEPTIONS
        absl::synchronization
   PRIVATE kvd::raft kvd::segments kvd::unicode kvd::version absl::failure_signal_handler
           absl::stacktrace absl::symbolize CLI11::CLI11 fmt::fmt)
-target_compile_options(kvd_server_daemon PRIVATE ${KVD_COLD})
 
 # What one thread allots another frees, in every put: glibc's allocator takes locks for it. The
 # sanitizers bring their own.
@@ -31,7 +30,7 @@ if(NOT KVD_SANITIZE)
 endif()
 
 add_executable(kvd main.cc)
-kvd_link_first(kvd ${KVD_HOT_MODULES} common security topology observability)
+kvd_link_first(kvd ${KVD_HOT_MODULES} common security topology)
 kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization)
 kvd_limit_decompression(kvd)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

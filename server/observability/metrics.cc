@@ -4,12 +4,6 @@
 
 namespace kvd::observability {
 
-void Histogram::Observe(Duration took) {
-  counts_[Durations::BucketOf(took)].Add();
-  sum_ns_.fetch_add(DurationSum(std::max(took, Duration::zero())).count(),
-                    std::memory_order_relaxed);
-}
-
 Durations Histogram::value() const {
   Durations value;
   std::ranges::transform(counts_, value.counts.begin(), &Counter::value);

@@ -7,6 +7,7 @@
 // Threading: thread-safe, without a lock.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -39,8 +40,13 @@ class Gauge {
 
 class Histogram {
  public:
-  // Adds one duration to the distribution. A negative duration counts as zero.
-  void Observe(Duration took);
+  // Adds one duration to the distribution. A negative duration counts as zero. It is inline because
+  // every request calls it, and this module is optimized less.
+  void Observe(Duration took) {
+    counts_[Durations::BucketOf(took)].Add();
+    sum_ns_.fetch_add(DurationSum(std::max(took, Duration::zero())).count(),
+                      std::memory_order_relaxed);
+  }
 
   [[nodiscard]] Durations value() const;
 

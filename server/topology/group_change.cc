@@ -148,7 +148,7 @@ std::optional<Step> TakeOver(const Comparison& compared, const GroupReport& repo
   const auto vacant = waits ? leaving.size() : static_cast<size_t>(leaving.end() - dead);
   const size_t places = std::min(compared.ready.size(), vacant);
   if (places == 0) return std::nullopt;
-  leaving.resize(leaving.size() - places);
+  leaving.erase(leaving.end() - static_cast<ptrdiff_t>(places), leaving.end());
   const auto first_behind = compared.ready.begin() + static_cast<ptrdiff_t>(places);
   const Members promoted(compared.ready.begin(), first_behind);
   const Members waiting(first_behind, compared.ready.end());

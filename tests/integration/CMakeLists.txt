@@ -14,7 +14,7 @@ kvd_test(integration_test EXCEPTIONS SEPARATE
           kvctl/maintenance_test.cc kvctl/parts_test.cc kvctl/prefer_test.cc
           kvctl/promote_test.cc
           support/backup_checker.cc support/backups.cc support/traffic.cc support/watching.cc
-  DEPS kvd_test_support kvd_watch_history kvd::client kvd::common kvd_proto kvd::storage fmt::fmt
+  DEPS kvd_test_support kvd_histories kvd::client kvd::common kvd_proto kvd::storage fmt::fmt
        nlohmann_json::nlohmann_json
   # Faults under load, ten seconds and more each. One of failovers and one of crashes are not left out.
   LONG BackupFaultsTest.* DamageTest.WithThreeReplicas* DamageTest.ANodeThatCannot*

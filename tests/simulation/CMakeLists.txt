@@ -21,10 +21,10 @@ add_library(kvd_simulation STATIC
   world/bulk_lane.cc world/disk.cc world/links.cc world/network.cc world/recovery.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 add_library(kvd::simulation ALIAS kvd_simulation)
-target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COOL})
+target_compile_options(kvd_simulation PRIVATE -fno-exceptions ${KVD_COLD})
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::resp kvd::storage kvd::topology
-         kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
+         kvd_histories kvd_memory_storage fmt::fmt
   PRIVATE kvd::client kvd_broken_rule absl::flat_hash_map kvd_options)
 if(NOT KVD_SANITIZE)  # A run spends a fifth of its time in the C library's allocator.
   target_link_libraries(kvd_simulation PUBLIC ${KVD_TCMALLOC})
@@ -58,7 +58,7 @@ kvd_discover_tier(Long LABELS long)
 kvd_discover_tier(Further LABELS seeds)
 
 kvd_test_program(sabotage_test SOURCES sabotage_test.cc DEPS kvd_simulation)
-set_target_properties(sabotage_test PROPERTIES EXCLUDE_FROM_ALL ON)
+kvd_build_for_long_tests(sabotage_test)
 kvd_discover_simulations(sabotage_test * LABELS sabotage)
 # Until the program is built, ctest lists one failing test in its place, which needs the label too.
 file(CONFIGURE OUTPUT not_built.cmake

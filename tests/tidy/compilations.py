@@ -1,11 +1,15 @@
 """How a build compiles each source, by its compile_commands.json."""
 
 import json
+import re
 import shlex
 from pathlib import Path, PurePath
 from typing import NamedTuple
 
 from tree import includes
+
+# These options only make GCC compile sooner, and clang refuses many of them.
+_TUNES_GCC = re.compile(r"-ffold-simple-inlines|--param=|-fno-(?!exceptions$)")
 
 
 class Compilation(NamedTuple):
@@ -44,14 +48,13 @@ def flags_of(words: list[str], source: str) -> tuple[str, ...]:
     """A compile command without its launcher, source, outputs and precompiled header."""
     if PurePath(words[0]).name == "ccache":
         words = words[1:]
-    only_for_gcc = ("-ffold-simple-inlines", "--param=")
     kept, takes_value = [], False
     for word in words:
         if takes_value:
             takes_value = False
         elif word in ("-o", "-MF", "-MT", "-MQ", "-include"):
             takes_value = True
-        elif word not in ("-c", "-MD", "-MMD", source) and not word.startswith(only_for_gcc):
+        elif word not in ("-c", "-MD", "-MMD", source) and not _TUNES_GCC.match(word):
             kept.append(word)
     return tuple(kept)
 

@@ -13,6 +13,10 @@ class CompilationsTest(unittest.TestCase):
         words = "/usr/bin/ccache c++ -DX -MD -MF x.d -Iinc -o x.o -c x.cc".split()
         self.assertEqual(compilations.flags_of(words, "x.cc"), ("c++", "-DX", "-Iinc"))
 
+    def test_flags_that_only_tune_gcc_are_left_out(self):
+        words = "c++ -O2 -fno-tree-pta -fno-exceptions --param=ggc-min-expand=30 -c x.cc".split()
+        self.assertEqual(compilations.flags_of(words, "x.cc"), ("c++", "-O2", "-fno-exceptions"))
+
     def test_the_nearest_source_lends_its_flags(self):
         near = compilations.Compilation("server/raft/raft.cc", "/", ())
         far = compilations.Compilation("common/hash.cc", "/", ())

@@ -261,7 +261,7 @@ TEST_F(SnapshotTest, ACrashAtEveryStepLeavesOneStateOrTheOther) {
   const size_t batches = 1 + chunks.size() + 1;  // The beginning, the chunks, the switch.
   for (size_t steps = 0; steps <= flushed; ++steps) {
     for (size_t surviving = 0; surviving <= batches; ++surviving) {
-      SCOPED_TRACE(testing::Message() << steps << " steps, " << surviving << " batches survive");
+      SCOPED_TRACE(::testing::Message() << steps << " steps, " << surviving << " batches survive");
       receiver_ = Replica();
       receiver_.ApplyHistory(20);
       ASSERT_TRUE(receiver_.machines->FlushData().ok());

@@ -122,8 +122,8 @@ TEST_F(StateMachinesTest, JobsOfOnePartitionAreOneBatch) {
   ASSERT_THAT(applied, SizeIs(2));
   EXPECT_EQ(applied[0].partition, kP0);
   EXPECT_EQ(applied[1].partition, kP5);
-  EXPECT_THAT(applied[1].outcomes, ElementsAre(testing::Field(&Outcome::what, What{Written{1}}),
-                                               testing::Field(&Outcome::what, What{Written{2}})));
+  EXPECT_THAT(applied[1].outcomes, ElementsAre(::testing::Field(&Outcome::what, What{Written{1}}),
+                                               ::testing::Field(&Outcome::what, What{Written{2}})));
   EXPECT_EQ(applied[1].keys, 1U);
   store_->Crash(/*surviving_batches=*/2);
   EXPECT_EQ(store_->Get(kP0, 1, "a").value(), (StoredValue{1, "2"}));

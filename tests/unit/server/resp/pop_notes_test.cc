@@ -180,7 +180,7 @@ TEST_F(PopNotesTest, ACrashDuringASendRepeatsNothingAndLosesFewPops) {
   Say("DEL q\nRPUSH q" + Numbered("job", 1000));
   std::string pops = "LPOP q";
   for (int i = 1; i < 1000; ++i) pops += "\nLPOP q";
-  EXPECT_THAT(std::string(Popped(pops).BeginSend()), testing::EndsWith("job127\r\n"));
+  EXPECT_THAT(std::string(Popped(pops).BeginSend()), ::testing::EndsWith("job127\r\n"));
   Restart();
   EXPECT_EQ(Say("LLEN q\nLINDEX q 0\nLINDEX q -1"), ":872 $6 job128 $6 job999");
 }
@@ -192,7 +192,7 @@ TEST_F(PopNotesTest, CrashesAtAnyTwoMomentsRepeatNothingAndLoseOnlyWhatIsBeingSe
   for (int64_t first = 0; has_first_crash; ++first) {
     bool has_second_crash = true;
     for (int64_t second = 0; has_second_crash; ++second) {
-      SCOPED_TRACE(testing::Message() << "crashes after " << first << " and " << second);
+      SCOPED_TRACE(::testing::Message() << "crashes after " << first << " and " << second);
       Reset();
       CrashAfter(first);
       Session& reader = Worker("LPOP q");
@@ -263,7 +263,7 @@ TEST_F(PopNotesTest, NotesThatMayBeOutdatedAreCountedOnceAndNeverUsed) {
     change();
     Restart();
     EXPECT_EQ(unsettled(), 2U);
-    EXPECT_THAT(Logged(), testing::AllOf(HasSubstr(reason), Not(HasSubstr("secret"))));
+    EXPECT_THAT(Logged(), ::testing::AllOf(HasSubstr(reason), Not(HasSubstr("secret"))));
     memory_.found_in.changed_at = 0;
     Restart();
     EXPECT_EQ(unsettled(), 0U);
@@ -308,12 +308,12 @@ TEST_F(PopNotesTest, ALargeElementIsNotedAndItsSpaceIsFreed) {
   Popped("LPOP q");
   process_->scheduler.notes().Shrink();
   Restart();
-  EXPECT_THAT(Say("LINDEX q 0"), testing::EndsWith(large));
+  EXPECT_THAT(Say("LINDEX q 0"), ::testing::EndsWith(large));
   process_->scheduler.notes().Shrink();
   EXPECT_EQ(memory_.content.size(), NoteStore::kMinBytes);
 
   memory_.max_bytes = NoteStore::kMinBytes;
-  EXPECT_THAT(Heard(Popped("LPOP q")), testing::EndsWith(large));
+  EXPECT_THAT(Heard(Popped("LPOP q")), ::testing::EndsWith(large));
   EXPECT_THAT(Logged(), HasSubstr("a pop is not noted"));
 }
 
