@@ -37,7 +37,8 @@ struct Settings {
 
   // Of a request, and of all that a MULTI has queued. The port could not hold a larger one.
   [[nodiscard]] uint64_t max_request_bytes() const {
-    return std::clamp(limits.max_inflight_bytes / 2, 8 * config::kMiB, resp.max_command_bytes);
+    const uint64_t fitting = std::max(limits.max_inflight_bytes / 2, 8 * config::kMiB);
+    return std::min(fitting, resp.max_command_bytes);
   }
 
   // resp.max_value_bytes. An operator who has bounded values keeps that bound.
