@@ -172,7 +172,7 @@ std::optional<Step> StepOf(const Comparison& compared, const GroupReport& report
 
 Obstacle ObstacleOf(const Comparison& compared, const GroupReport& report,
                     const std::set<NodeId>& silent, const Health& health) {
-  if (const auto node = FindSilent(compared, silent)) return {Obstacle::Why::kNodeSilent, *node};
+  if (const auto node = FindSilent(compared, silent)) return {Obstacle::Why::kNodeSilent, node};
   if (!compared.behind.empty()) {
     const NodeId node = compared.behind.front().node;
     const bool is_stalled = HealthOn(health, node).is_stalled;
