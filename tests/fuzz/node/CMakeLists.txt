@@ -1,5 +1,5 @@
-kvd_fuzz(peer_fuzz SOURCES peer_fuzz.cc DEPS fuzz_convert kvd::node kvd::partition kvd::topology)
+kvd_fuzz(peer_fuzz SOURCES peer_fuzz.cc DEPS kvd::rpc kvd::node kvd::partition kvd::topology)
 kvd_fuzz(request_fuzz SOURCES request_fuzz.cc ${PROJECT_SOURCE_DIR}/tests/unit/server/node/world.cc
   ${PROJECT_SOURCE_DIR}/tests/unit/server/node/machine.cc
-  DEPS fuzz_client fuzz_convert kvd::driver kvd::node kvd::partition kvd::topology kvd::storage
+  DEPS kvd::client kvd::rpc kvd::driver kvd::node kvd::partition kvd::topology kvd::storage
        kvd_memory_storage)
