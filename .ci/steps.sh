@@ -21,10 +21,10 @@ table=()
 finished=()
 failed=()
 
-# run_tests ARGUMENT...: ./tests/run. A test that this machine cannot run does not fail, so it is named.
-run_tests() {
+# name_skipped ./tests/run ARGUMENT...: a test that this machine cannot run does not fail, so it is named.
+name_skipped() {
   local rc=0
-  ./tests/run "$@" --no-tests=error || rc=$?
+  "$@" --no-tests=error || rc=$?
   sed -n 's/^\[  SKIPPED \] \([^ ]*\) (.*/not run on this machine: \1/p' \
     build/release/Testing/Temporary/LastTest.log
   return "$rc"
