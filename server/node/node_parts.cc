@@ -38,8 +38,8 @@ NodeParts::NodeParts(NodeOptions given, Instant now)
               .pause = options.stall_pause},
              context, outbox, effects, peers, replicas, backlog),
       table(context.shard, LastNumber(context)),
-      requests(options.retry_every, ClientId(context), context, table, answers, outbox, replicas,
-               routes, admission, clocks, expiry, cuts, damage),
+      requests(options.retry_every, ClientId(context), context, table, answers, outbox, peers,
+               replicas, routes, admission, clocks, expiry, cuts, damage),
       lifecycle(options, std::bind_front(&NodeParts::HealthOfMembers, this), context, effects,
                 outbox, peers, replicas, routes, expiry, requests),
       roll_calls(context, outbox, peers, replicas, digests, table, LastNumber(context)),
@@ -165,12 +165,9 @@ void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
     return;
   }
   if (!incarnations.Accept(peer, frame)) return;
-  const bool was_paused = peers->HeardAgo(peer, now) >= Context::kPause;
   if (peers->OnFrame(peer, envelope.from_incarnation, frame.heartbeat, now)) {
     leadership.OnRestart(peer, now);
     incidents.OnRestarted(peer);
-  } else if (was_paused) {
-    requests.OnPeerWoke(peer, now);
   }
   if (frame.heartbeat) {
     clocks.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);

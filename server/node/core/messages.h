@@ -47,6 +47,10 @@ struct Forward {
   bool relay = false;
 
   Voucher voucher = {};  // Of the sender's replica of the partition.
+
+  // For a write: a time on the receiver's clock before which it was not forwarded. See
+  // Peers::LatestStampOf().
+  uint64_t seen = 0;
 };
 
 // The owner of a partition as far as the sender knows. A hint with a higher term is newer.

@@ -8,6 +8,7 @@
 
 #include "common/link_failure.h"
 #include "common/sabotage.h"
+#include "server/node/core/context.h"
 #include "server/node/core/stall.h"
 
 namespace kvd::node {
@@ -98,6 +99,8 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   if (is_restarted) {
     it->second.told.clear();
     it->second.overtaken.clear();
+  } else if (HeardAgo(peer, now) >= Context::kPause) {
+    it->second.resumed_at = now;
   }
   detector_.Heard(peer, now);
   if (heartbeat) {
@@ -452,6 +455,23 @@ Instant Peers::SeenBy(NodeId peer) const {
   const auto told = it->second.told.find(shard_.index);
   if (told == it->second.told.end() || told->second.seen == 0) return Instant::min();
   return Instant(Duration(told->second.seen));
+}
+
+// All shards of a node read the same clock, so the stamp of any of them will do.
+uint64_t Peers::LatestStampOf(NodeId peer) const {
+  uint64_t latest = 1;
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return latest;
+  for (const auto& [shard, heartbeat] : it->second.told) latest = std::max(latest, heartbeat.sent);
+  return latest;
+}
+
+bool Peers::MayPredateSilence(NodeId peer, uint64_t seen, Instant now) const {
+  // During a rolling upgrade from 0.14.0, writes have no stamp, and their age is a guess.
+  constexpr Duration kAgeWithoutStamp = std::chrono::milliseconds(100);
+  const auto it = peers_.find(peer);
+  const Instant earliest = seen != 0 ? Instant(Duration(seen)) : now - kAgeWithoutStamp;
+  return it != peers_.end() && earliest < it->second.resumed_at;
 }
 
 std::vector<NodeId> Peers::ids() const {

@@ -144,6 +144,13 @@ class Peers {
   // The send time of the newest heartbeat that `peer` echoed; Instant::min(): none on this link.
   [[nodiscard]] Instant SeenBy(NodeId peer) const;
 
+  // The latest Heartbeat::sent of `peer`, or 1 if there is none. A forwarded write carries it.
+  [[nodiscard]] uint64_t LatestStampOf(NodeId peer) const;
+
+  // Whether a write of `peer` with this Forward::seen may have been forwarded before the peer's
+  // latest silence of Context::kPause ended. Its client may have written a newer value since.
+  [[nodiscard]] bool MayPredateSilence(NodeId peer, uint64_t seen, Instant now) const;
+
   // The worst delay of this node's own heartbeats in the last one to two minutes.
   [[nodiscard]] Duration Late(Instant now) const { return lateness_.Worst(now); }
 
@@ -172,6 +179,8 @@ class Peers {
     std::deque<std::pair<uint64_t, Instant>> stamps = {};
     std::optional<Duration> round_trip = {};
     std::optional<Instant> large_at = {};
+    // When its latest silence of at least Context::kPause ended.
+    Instant resumed_at = Instant::min();
   };
 
   void NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now);

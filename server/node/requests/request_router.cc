@@ -144,17 +144,14 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
   if (!is_for_any && !replicas_->Holds(GroupOf(forward.partition), forward.replica)) {
     return answers_.Give(request, routes_.NotOwner(forward.partition));
   }
-  std::erase_if(doubted_until_, [now](const auto& each) { return each.second <= now; });
-  if (doubted_until_.contains(peer) && std::holds_alternative<Command>(forward.operation)) {
+  // The peer sends the write again if its client still waits; see MayBeAbandoned().
+  if (std::holds_alternative<Command>(forward.operation) &&
+      peers_->MayPredateSilence(peer, forward.seen, now)) {
     return answers_.Give(request, routes_.NotOwner(forward.partition));
   }
   DemoteToBatch(forward.operation, *context_.topology, request.partition);
   request.operation = std::move(forward.operation);
   Accept(std::move(request), now);
-}
-
-void RequestRouter::OnPeerWoke(NodeId peer, Instant now) {
-  doubted_until_[peer] = now + std::chrono::milliseconds(100);
 }
 
 void RequestRouter::Accept(Request&& request, Instant now) {
@@ -345,7 +342,8 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
                            .replica = way.to.id,
                            .operation = request.operation,
                            .relay = way.relay,
-                           .voucher = VoucherFor(request)});
+                           .voucher = VoucherFor(request),
+                           .seen = command != nullptr ? peers_->LatestStampOf(way.to.node) : 0});
 }
 
 Voucher RequestRouter::VoucherFor(const Request& request) const {

@@ -11,7 +11,6 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -26,6 +25,7 @@
 #include "server/node/expiry/expiry.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
+#include "server/node/peers/peers.h"
 #include "server/node/replicas/damage.h"
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
@@ -45,14 +45,16 @@ class RequestRouter {
   // client id in request ids that this node adds to writes.
   RequestRouter(Duration retry_every, uint64_t client_id, const Context& context,
                 RequestTable& requests, RequestAnswers& answers, PeerOutbox& outbox,
-                std::optional<Replicas>& replicas, RoutingTable& routes, const Admission& admission,
-                const Clocks& clocks, Expiry& expiry, const KeptCuts& cuts, Damage& damage)
+                const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
+                RoutingTable& routes, const Admission& admission, const Clocks& clocks,
+                Expiry& expiry, const KeptCuts& cuts, Damage& damage)
       : retry_every_(retry_every),
         client_id_(client_id),
         context_(context),
         requests_(requests),
         answers_(answers),
         outbox_(outbox),
+        peers_(peers),
         replicas_(replicas),
         routes_(routes),
         admission_(admission),
@@ -74,10 +76,6 @@ class RequestRouter {
   // Handle a request that `peer` forwards, and its reply to ours. REQUIRES: the cluster is founded.
   void OnForward(NodeId peer, Forward forward, Instant now);
   void OnForwardReply(NodeId peer, ForwardReply reply, Instant now);
-
-  // The first frames after a peer's pause may be from before it. Their writes are sent back, and
-  // the peer repeats those that are still wanted.
-  void OnPeerWoke(NodeId peer, Instant now);
 
   // Schedules a retry of the forwarded requests `forward_ids`, which never left this node.
   void OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now);
@@ -156,7 +154,9 @@ class RequestRouter {
   RequestTable& requests_;
   RequestAnswers& answers_;
   PeerOutbox& outbox_;
-  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
+  // These two are nullopt until the cluster is founded.
+  const std::optional<Peers>& peers_;
+  std::optional<Replicas>& replicas_;
   RoutingTable& routes_;
   const Admission& admission_;
   const Clocks& clocks_;
@@ -168,7 +168,6 @@ class RequestRouter {
   Executor* coordinator_ = nullptr;
   Instant retry_at_ = Instant::max();
   Instant last_other_request_ = Instant::min();
-  std::map<NodeId, Instant> doubted_until_;  // See OnPeerWoke().
   Counts counts_;
 };
 

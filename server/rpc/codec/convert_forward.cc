@@ -206,7 +206,8 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
                        .replica = ReplicaId{in.replica_id()},
                        .operation = *std::move(operation),
                        .relay = in.relay(),
-                       .voucher = {ReplicaId{in.voucher_replica()}, in.voucher_term()}};
+                       .voucher = {ReplicaId{in.voucher_replica()}, in.voucher_term()},
+                       .seen = in.seen()};
 }
 
 void Write(node::Forward in, peer_pb::Forward& out) {
@@ -217,6 +218,7 @@ void Write(node::Forward in, peer_pb::Forward& out) {
   out.set_relay(in.relay);
   out.set_voucher_replica(in.voucher.replica.value);
   out.set_voucher_term(in.voucher.term);
+  out.set_seen(in.seen);
   const auto* command = std::get_if<node::Command>(&in.operation);
   if (command != nullptr && command->id) out.set_asker(command->purpose.who);
   std::visit(WriteOperation{out}, in.operation);

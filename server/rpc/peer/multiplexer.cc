@@ -1,7 +1,6 @@
 #include "server/rpc/peer/multiplexer.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -24,25 +23,13 @@ std::vector<uint64_t> Multiplexer::Add(node::Frame&& frame, Instant now) {
   NoteTime(now);
   envelope_ = frame.envelope;
   if (!peer_reads_fragments_ || !sorter_.HasBulkIn(frame)) return ordinary_.Add(std::move(frame));
-  std::vector<uint64_t> refused;
-  if (now < doubts_until_) {
-    std::erase_if(frame.forwards, [&](const node::Forward& forward) {
-      const bool is_write = std::holds_alternative<node::Command>(forward.operation);
-      if (!is_write || !sorter_.IsBulk(forward)) return false;
-      refused.push_back(forward.id);
-      return true;
-    });
-  }
-  for (const uint64_t id : bulk_.Add(sorter_.ExtractBulk(frame))) refused.push_back(id);
+  std::vector<uint64_t> refused = bulk_.Add(sorter_.ExtractBulk(frame));
   for (const uint64_t id : ordinary_.Add(std::move(frame))) refused.push_back(id);
-  if (HasBulk() && !bulk_moved_at_) bulk_moved_at_ = now;
   return refused;
 }
 
-// Heartbeats use the link several times a second, so a longer gap is a pause of this node.
 void Multiplexer::NoteTime(Instant now) {
-  constexpr Duration kDoubt = std::chrono::milliseconds(100);
-  if (used_at_ && now >= *used_at_ + node::Context::kPause) doubts_until_ = now + kDoubt;
+  has_outdated_forwards_ = HasOutdatedForwards(now);
   used_at_ = now;
 }
 
@@ -52,8 +39,6 @@ Multiplexer::Outgoing Multiplexer::Take(Instant now) {
   if (std::exchange(owes_receipt_, false)) out.fragments_received = fragments_received_;
   if (!HasBulk()) return out;
   if (!encoded_.empty() || !MustBulkWait()) AddFragment(now, out);
-  if (!out.fragment.empty()) bulk_moved_at_ = now;
-  if (!HasBulk()) bulk_moved_at_.reset();
   return out;
 }
 
@@ -68,8 +53,10 @@ bool Multiplexer::MustBulkWait() const {
                              [this](const auto& one) { return sorter_.IsBulk(one); });
 }
 
+// Heartbeats use a busy link several times a second, so a longer gap is a pause of this node.
 bool Multiplexer::HasOutdatedForwards(Instant now) const {
-  return sorter_.has_forwards() && bulk_moved_at_ && now >= *bulk_moved_at_ + node::Context::kPause;
+  const bool has_forwards = sorter_.has_forwards() || !ordinary_.forwards().empty();
+  return has_outdated_forwards_ || (has_forwards && now >= used_at_ + node::Context::kPause);
 }
 
 void Multiplexer::AddFragment(Instant now, Outgoing& out) {

@@ -41,8 +41,6 @@ class Multiplexer {
   };
 
   // Queues the contents of `frame`, like FrameQueue::Add(). Each of the two queues has its limits.
-  // For a moment after a pause of this node, large forwarded writes are refused too: they may
-  // date from before the pause, and would arrive after the peer has stopped guarding against that.
   [[nodiscard]] std::vector<uint64_t> Add(node::Frame&& frame, Instant now);
 
   // Returns what may be written now.
@@ -54,9 +52,9 @@ class Multiplexer {
   // Whether bulk data has yet to be written, which may have to wait for a receipt.
   [[nodiscard]] bool HasBulk() const { return !encoded_.empty() || !bulk_.empty(); }
 
-  // Whether forwarded operations wait in bulk data that has stood still for as long as a pause of a
-  // node. Their clients may have written newer values elsewhere, and the peer guards against that
-  // only for a moment after the pause. The link must then end, without a further call of Take().
+  // Whether forwarded operations have waited here through a pause of this node. Their clients may
+  // have written newer values elsewhere. The peer may not have noticed the pause, because the
+  // kernel went on sending. The link must then end, without a further call of Take().
   [[nodiscard]] bool HasOutdatedForwards(Instant now) const;
 
  private:
@@ -74,11 +72,10 @@ class Multiplexer {
   std::string encoded_;  // The frame from `bulk_` that is being sent. Empty if there is none.
   size_t encoded_sent_ = 0;
   FragmentWindow window_;
-  // When the bulk data last moved, or began to wait. nullopt if there is none.
-  std::optional<Instant> bulk_moved_at_;
 
-  std::optional<Instant> used_at_;         // Of the latest Add() or Take().
-  Instant doubts_until_ = Instant::min();  // See Add().
+  // The time of the latest Add() or Take().
+  Instant used_at_ = {};
+  bool has_outdated_forwards_ = false;
 
   bool peer_reads_fragments_ = false;
   uint64_t fragments_received_ = 0;

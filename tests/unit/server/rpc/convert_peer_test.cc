@@ -130,11 +130,13 @@ TEST(ConvertPeerTest, VouchersAndRollCallsComeBackAsTheyWere) {
   node::Frame frame = SomeFrame();
   frame.forwards = {
       {.partition = {}, .replica = {}, .operation = node::Get{"k"}, .voucher = {ReplicaId{5}, 6}}};
+  frame.forwards[0].seen = 10;
   frame.roll_calls = {{7, {1, 2}}, {8, {0, 1}, true, 9, true, {{PartitionId{1}, 2, 3}}}};
   frame.roll_calls[1].witnesses = {{NodeId{4}, 5, 6}};
   const auto back = FromProto(ToProto(frame));
   ASSERT_TRUE(back);
   EXPECT_EQ(back->forwards.at(0).voucher, frame.forwards[0].voucher);
+  EXPECT_EQ(back->forwards.at(0).seen, 10U);
   EXPECT_EQ(back->roll_calls, frame.roll_calls);
   frame.roll_calls[0].shard = {2, 2};
   EXPECT_FALSE(FromProto(ToProto(frame)));

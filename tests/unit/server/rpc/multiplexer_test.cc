@@ -33,7 +33,7 @@ class MultiplexerTest : public ::testing::Test {
 
   void Add(node::Frame frame) {
     frame.envelope = SomeEnvelope();
-    for (const uint64_t id : sender_.Add(std::move(frame), now_)) refused_.push_back(id);
+    EXPECT_THAT(sender_.Add(std::move(frame), now_), ::testing::IsEmpty());
   }
 
   static node::Frame RaftFrame(uint32_t group, decltype(raft::Message::body) body) {
@@ -121,7 +121,6 @@ class MultiplexerTest : public ::testing::Test {
   FragmentAssembler assembler_;
   std::vector<std::string> arrived_;
   std::map<uint32_t, std::vector<Index>> indexes_;  // Of the appends that have arrived, by group.
-  std::vector<uint64_t> refused_;
   size_t written_bytes_ = 0;
   int signs_of_life_ = 0;
 };
@@ -197,19 +196,27 @@ TEST_F(MultiplexerTest, AForwardIsOutdatedByAPauseBeforeItsFirstFragment) {
   EXPECT_TRUE(sender_.HasOutdatedForwards(now_ + std::chrono::seconds(2)));
 }
 
-TEST_F(MultiplexerTest, LargeForwardsAreRefusedForAMomentAfterAPause) {
-  Heartbeat(1, 1);
-  CarryAll();
+TEST_F(MultiplexerTest, SmallForwardsStayOutdatedWhenTheNodeGoesOnAfterItsPause) {
+  Forward(1, 7, PutOfSize(1));
   now_ += std::chrono::seconds(2);
-  Heartbeat(1, 2);
-  Forward(1, 7, PutOfSize(kLarge));
-  Forward(2, 7, PutOfSize(1));
-  now_ += std::chrono::milliseconds(100);
-  Forward(3, 7, PutOfSize(kLarge));
-  CarryAll();
-  EXPECT_THAT(refused_, ElementsAre(1));
-  EXPECT_THAT(arrived_, ::testing::IsSupersetOf({"forward 2", "forward 3"}));
-  EXPECT_THAT(arrived_, ::testing::Not(::testing::Contains("forward 1")));
+  Heartbeat(1, 1);
+  EXPECT_TRUE(sender_.HasOutdatedForwards(now_));
+}
+
+TEST_F(MultiplexerTest, ForwardsThatWaitForASlowLinkAreNotOutdated) {
+  Forward(1, 7, PutOfSize(1));
+  for (uint64_t round = 1; round <= 30; ++round) {
+    now_ += std::chrono::milliseconds(100);
+    Heartbeat(1, round);
+  }
+  EXPECT_FALSE(sender_.HasOutdatedForwards(now_));
+}
+
+TEST_F(MultiplexerTest, APauseOutdatesNoLaterForward) {
+  Heartbeat(1, 1);
+  now_ += std::chrono::seconds(2);
+  Forward(1, 7, PutOfSize(1));
+  EXPECT_FALSE(sender_.HasOutdatedForwards(now_));
 }
 
 TEST_F(MultiplexerTest, BulkDataMovesWhileSmallMessagesFillTheLink) {

@@ -148,6 +148,22 @@ TEST_F(LateWriteTest, AForwardFromBeforeAPauseIsNotApplied) {
   EXPECT_EQ(world_.InTime(ReadBoth()), "values new -");
 }
 
+TEST_F(LateWriteTest, AForwardThatArrivesLongAfterThePauseIsNotApplied) {
+  world_.HoldNetwork();
+  (void)world_.Call(kN3, Command{.mutation = Set(a_, "late")});
+  const std::vector<World::Sent> queued = std::exchange(world_.sent(), {});
+  world_.Freeze(kN3);
+  world_.ReleaseNetwork();
+  world_.Pass(1200ms);
+  ExpectWritten(world_.Put(kN2, a_, "new"));
+  world_.Thaw(kN3);
+  world_.Pass(3s);
+  for (const World::Sent& sent : queued) world_.Deliver(sent.from, sent.to, sent.frame);
+  world_.Pass(500ms);
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values new -");
+  ExpectWritten(world_.Put(kN3, a_, "newer"));
+}
+
 TEST_F(LateWriteTest, AProposalThatWasLostInAPauseIsNotRepeated) {
   EXPECT_THAT(world_.InTime(WriteBeforePause(kN1)), StartsWith("OVERLOADED"));
   EXPECT_EQ(world_.InTime(ReadBoth()), "values new -");
