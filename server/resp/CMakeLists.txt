@@ -14,7 +14,8 @@ kvd_module(server/resp
     rounds/frozen_keys.cc rounds/group_commit.cc rounds/key_reader.cc rounds/long_reply.cc
     rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recent_commits.cc
     rounds/recurring_keys.cc rounds/reservation.cc rounds/round.cc rounds/round_commit.cc
-    rounds/round_execute.cc rounds/scheduler.cc rounds/settler.cc rounds/staging.cc
+    rounds/round_execute.cc rounds/round_listings.cc rounds/scheduler.cc rounds/settler.cc
+    rounds/staging.cc
     session/accounting.cc session/client.cc session/client_list.cc session/cursors.cc
     session/dialogue.cc session/flush.cc session/info.cc session/key_counter.cc
     session/listing_turns.cc session/master_election.cc session/script_command.cc

@@ -17,6 +17,8 @@ TAKE_SEAT_BY_SCAN = ("local at = '0' repeat "
                      "local page = redis.call('scan', at, 'match', ARGV[1], 'count', 5000) "
                      "if #page[2] > 0 then return 0 end at = page[1] until at == '0' "
                      "redis.call('set', KEYS[1], 1) return 1")
+TAKE_TICKET = ("local free = redis.call('keys', ARGV[1]) table.sort(free) "
+               "if #free > 0 then redis.call('del', free[1]) end return free[1]")
 STORE_COUNT = "local n = #redis.call('keys', ARGV[1]) redis.call('set', KEYS[1], n) return n"
 
 
@@ -95,30 +97,37 @@ class ListingsTest(ListingCase):
         self.assertEqual(client("lrange", "mixed:list", 500, -1), [b"2"] * 3)
         self.assertEqual(self.total("conflicts_total"), conflicts)
 
-    def test_a_write_beyond_10000_listed_keys_is_counted_unless_it_only_deletes_them(self) -> None:
+    def test_no_ticket_is_given_twice(self) -> None:
+        for show in range(5):
+            self.fill(self.clients[0], f"show{show}:", 2)
+            replies = self.race([[("eval", TAKE_TICKET, 0, f"show{show}:*")]] * 3)
+            self.assertCountEqual(replies, [b"show%d:0" % show, b"show%d:1" % show, None])
+
+    def test_beyond_10000_listed_keys_a_script_may_only_delete_all_that_match(self) -> None:
         self.select(4)
         client, before = self.clients[0], self.unchecked("size")
         self.fill(client, "many:", 10_001)
-        self.assertEqual(client("eval", STORE_COUNT, 1, "count", "many:*"), 10_001)
+        self.assertIn("SCAN", str(client("eval", STORE_COUNT, 1, "count", "many:*")))
+        self.assertEqual(client("exists", "count"), 0)
+        self.assertEqual(client("eval_ro", "return #redis.call('keys', 'many:*')", 0), 10_001)
         delete = "return redis.call('del', unpack(redis.call('keys', 'many:*10000')))"
         self.assertEqual(client("eval", delete, 0), 1)
         self.assertEqual(client("eval", STORE_COUNT, 1, "count", "many:*"), 10_000)
         await_that("one commit is counted", lambda: self.unchecked("size") == before + 1)
 
     def test_steady_writers_of_the_range_do_not_starve_a_script(self) -> None:
-        before = self.unchecked("conflicts")
         writes = [("incr", f"busy:{number}") for number in range(5)]
+        self.clients[0].pipeline(*writes)
+        before = self.unchecked("conflicts")
 
         def write(client: Client, stop: Event) -> None:
             while not stop.is_set():
                 client.pipeline(*writes)
 
-        def is_counted() -> bool:
-            self.assertIsInstance(self.clients[0]("eval", STORE_COUNT, 1, "count", "busy:*"), int)
-            return self.unchecked("conflicts") > before
-
         with meanwhile(*(partial(write, client) for client in self.clients[1:])):
-            await_that("a script has committed after three conflicts", is_counted)
+            for _ in range(20):
+                self.assertEqual(self.clients[0]("eval", STORE_COUNT, 1, "count", "busy:*"), 5)
+        self.assertEqual(self.unchecked("conflicts"), before)
 
 
 class ClusterAtLevel10(RespCluster):

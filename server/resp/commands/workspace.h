@@ -122,6 +122,9 @@ class Workspace {
     std::span<const Reply> listed = {};
     uint32_t used_listings = 0;            // A bit for each place.
     std::optional<Listing> unlisted = {};  // If set, the task runs again after this walk.
+    // A script has used KEYS, or followed a SCAN from its start to its end. So it may have
+    // concluded that some key does not exist.
+    bool has_whole_listing = false;
 
     bool puts_back = false;   // Given: it returns popped elements to their key.
     bool may_stream = false;  // Given: if it is too long, it runs again as a LongReply.

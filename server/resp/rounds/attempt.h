@@ -22,7 +22,7 @@ struct KeptKey {
   bool is_guessable = false;  // The next round may run on it.
 };
 
-// What a commit does about the key ranges that its task has listed.
+// What an attempt does about the key ranges that its task has listed.
 enum class RangeChecking : uint8_t {
   kNotNeeded,
   kChecked,
@@ -41,9 +41,10 @@ struct Attempt {
 
   std::optional<Pass> pass = {};  // The latest pass, unless it is known not to count.
 
+  RangeChecking range_checking = RangeChecking::kNotNeeded;
+
   // Of the commit.
   uint32_t access_revision = 0;  // The oldest by which a task was authorized.
-  RangeChecking range_checking = RangeChecking::kNotNeeded;
   size_t committed_reads = 0;
   std::vector<KeptKey> kept = {};
   std::vector<KeyTable::Tree> trees = {};

@@ -3,13 +3,10 @@
 #include <fmt/format.h>
 
 #include <string>
-#include <string_view>
 #include <utility>
 
-#include "absl/container/flat_hash_set.h"
 #include "common/hash.h"
 #include "common/reserved_keys.h"
-#include "server/resp/commands/key_names.h"
 
 namespace kvd::resp {
 
@@ -25,31 +22,6 @@ node::Command CommandOf(std::vector<node::KeyWrite> items, node::Age reservation
   write.is_plain = write.action != node::KeyWrite::Action::kTouch && !write.is_patch() &&
                    !write.has_edit() && write.lifetime == partition::Lifetime();
   return {.mutation = std::move(write)};
-}
-
-bool OnlyDeletesListedKeys(std::span<const node::KeyWrite> items, const Task& task) {
-  absl::flat_hash_set<std::string_view> unlisted;
-  for (const node::KeyWrite& item : items) {
-    if (!item.writes()) continue;
-    if (item.action != node::KeyWrite::Action::kDelete) return false;
-    unlisted.insert(item.key);
-  }
-  const auto cross_off = [&](uint32_t database, const Reply& names) {
-    for (const Reply& name : names.items) unlisted.erase(StoredName(database, name.text));
-  };
-  auto walked = task.walked.begin();
-  for (const Call& call : task.calls) {
-    if (call.command->has(kWalks)) cross_off(call.database, *walked++);
-  }
-  for (const Workspace::Listing& listing : task.listings) {
-    const Reply& found = *walked++;
-    if (listing.pages == 0) {
-      cross_off(listing.database, found);
-    } else {
-      for (const Reply& page : found.items) cross_off(listing.database, page.items[1]);
-    }
-  }
-  return unlisted.empty();
 }
 
 node::KeyWrite ItemOfMessages(std::span<const Message> messages, Backend& backend) {

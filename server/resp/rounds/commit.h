@@ -19,9 +19,6 @@ namespace kvd::resp {
 [[nodiscard]] node::Command CommandOf(std::vector<node::KeyWrite> items, node::Age reservation = {},
                                       std::vector<node::RangeCheck> ranges = {});
 
-// Whether `items` write nothing but deletions of keys that the task's KEYS or SCAN have returned.
-[[nodiscard]] bool OnlyDeletesListedKeys(std::span<const node::KeyWrite> items, const Task& task);
-
 // Puts the messages into a new key. All such keys are in one partition, whose log orders them. This
 // must be a transaction's first item, or the messages of a later transaction could overtake.
 [[nodiscard]] node::KeyWrite ItemOfMessages(std::span<const Message> messages, Backend& backend);

@@ -100,6 +100,7 @@ class PassRunner {
     const uint32_t undone = effects.undone_scripts;
     Pass::Outcome outcome = RunTask(task);
     outcome.unlisted = std::move(workspace_.task().unlisted);
+    outcome.has_whole_listing = workspace_.task().has_whole_listing;
     if (outcome.unlisted) {
       must_rerun_ = true;
       effects.log.resize(logged);

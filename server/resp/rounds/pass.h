@@ -40,6 +40,8 @@ struct Pass {
     std::optional<Workspace::Wait> wait = {};         // If set, the reply does not count.
     std::optional<Workspace::Listing> unlisted = {};  // The same.
     bool is_too_long = false;  // The same. The task is to run as a LongReply.
+    // As in Workspace::TaskState.
+    bool has_whole_listing = false;
     std::unique_ptr<Pop> pop = nullptr;
     std::vector<std::string_view> found = {};    // The undeclared keys that its scripts have read.
     std::vector<std::string> mass_deleted = {};  // As in Task.

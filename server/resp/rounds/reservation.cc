@@ -17,6 +17,13 @@ void AskAndForget(Backend& backend, node::AtomicRead read) {
 
 }  // namespace
 
+void Reservation::Adopt(RangeReservation reserved) {
+  if (reserved.id.stamp == 0) return;
+  is_wanted_ = true;
+  id_ = reserved.id;
+  ranges_ = std::move(reserved);
+}
+
 void Reservation::MakeFirm(std::function<bool()> is_needed) {
   if (is_firm_) return;
   is_firm_ = true;
@@ -60,15 +67,21 @@ void Reservation::Release() {
   is_wanted_ = false;
   id_ = {};
   keys_.clear();
+  ranges_ = {};
 }
 
-// A renewal may have come behind the commit, and a firm one would take long to lapse.
+// A renewal may have come behind the commit, and a firm one would take long to lapse. Ranges stay
+// reserved unless the commit has checked them.
 void Reservation::OnCommitted(size_t keys) {
-  if (keys == keys_.size() && !is_firm_) id_ = {};
+  if (keys == keys_.size() && !is_firm_ && ranges_.ranges.empty()) id_ = {};
 }
 
 node::AtomicRead Reservation::ReleasingRead() const {
-  return {.keys = {keys_.begin(), keys_.end()}, .omit_values = true, .reservation = id_};
+  return {.keys = {keys_.begin(), keys_.end()},
+          .omit_values = true,
+          .reservation = id_,
+          .ranges = ranges_.ranges,
+          .excludes_writers = ranges_.excludes_writers};
 }
 
 // A firm renewal that ends after its round may have reserved the keys anew, so it releases them.

@@ -13,6 +13,7 @@
 
 #include "server/node/core/operation.h"
 #include "server/resp/tasks/backend.h"
+#include "server/resp/tasks/listed_ranges.h"
 
 namespace kvd::resp {
 
@@ -22,6 +23,10 @@ class Reservation {
 
   // All further reads reserve their keys.
   void Reserve() { is_wanted_ = true; }
+
+  // Goes on with the reservation of ranges that a task's walks have made, and ends it in the same
+  // way. Does nothing if it was not granted.
+  void Adopt(RangeReservation reserved);
 
   // Further reads and renewals are firm, see node::Hold. Timers renew the reservation whenever
   // `is_needed`, until End().
@@ -65,6 +70,7 @@ class Reservation {
   bool has_met_writers_ = false;
   node::Age id_;
   std::vector<std::string_view> keys_;
+  RangeReservation ranges_;
   Instant renewed_at_;
   std::shared_ptr<void> lifetime_;  // Callbacks hold it weakly. Null until there is a timer.
 };

@@ -43,6 +43,9 @@ Round::Round(Context& context, Plan plan)
       give_up_at_(began_ + kRetryTimeout),
       most_tasks_(plan_.tasks.size()) {
   if (plan_.is_hot) reservation_.Reserve();
+  if (plan_.tasks.size() == 1 && plan_.tasks.front()->range_reservation) {
+    reservation_.Adopt(*std::exchange(plan_.tasks.front()->range_reservation, nullptr));
+  }
 }
 
 // A round asks with all rights. Those of its tasks are judged at their arrival or in the pass, and
@@ -128,15 +131,6 @@ void Round::OnConflict(std::string_view key) {
   const auto longest = took * std::min(conflicts_++, kLongestPauseInAttempts);
   if (TryAgainAfter(Duration(backend_.Draw() % (longest.count() + 1)))) return;
   OnRefused(TimedOut("other clients kept changing the key " + Cited(NameInDatabase(key))));
-}
-
-// The round ends without a reply, so the session runs the task's walks and a new round.
-void Round::OnRangeConflict() {
-  ++context_.counts.conflicts;
-  ++plan_.tasks.front()->range_conflicts;
-  staging_.Discard();
-  reservation_.Release();
-  End();
 }
 
 // Nothing was written, so each session runs its tasks again in a round of their own.

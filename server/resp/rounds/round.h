@@ -126,7 +126,6 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] bool WaitForUnreadReplies();
   [[nodiscard]] Refusal TimedOut(std::string_view why) const;
   void OnConflict(std::string_view key);
-  void OnRangeConflict();
   void Dissolve();
   [[nodiscard]] bool MayGoOn();
   [[nodiscard]] bool Hold(uint64_t bytes);
@@ -156,12 +155,18 @@ class Round : public std::enable_shared_from_this<Round> {
   void Conclude();
   void Validate();
 
+  // round_listings.cc. MayRelyOnListings() returns false if the pass does not count after all.
+  [[nodiscard]] bool MayRelyOnListings();
+  [[nodiscard]] std::optional<RangeChecking> RangeCheckingFor(Task& task);
+  void CheckRangesAndDeliver();
+  void OnRangesChecked(node::Result result);
+  void OnRangeConflict();
+
   // round_commit.cc
   [[nodiscard]] bool MayWrite();
   void Write(node::Command&& command, Backend::Answered then);
   void OnAdded(node::Result result);
   void Commit();
-  [[nodiscard]] RangeChecking RangeCheckingFor(std::span<const node::KeyWrite> items) const;
   [[nodiscard]] uint64_t KeepKeys(std::string_view first_key);
   void SendOrStage(std::vector<node::KeyWrite> items);
   void OnStaged(Staging::Outcome outcome);

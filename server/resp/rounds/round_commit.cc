@@ -103,11 +103,6 @@ void Round::Commit() {
   attempt_->trees = std::move(trees);
   if (!messages.empty()) items.insert(items.begin(), ItemOfMessages(messages, backend_));
   KVD_CHECK(!items.empty(), "a commit has a write or a message");
-  attempt_->range_checking = RangeCheckingFor(items);
-  if (attempt_->range_checking == RangeChecking::kChecked &&
-      plan_.tasks.front()->listed_ranges->has_changed()) {
-    return OnRangeConflict();
-  }
   if (!Hold(KeepKeys(items.front().key))) return;
   attempt_->committed_reads = std::ranges::count_if(items, &node::KeyWrite::has_condition);
   report_.is_contended = conflicts_ > 0 || reservation_.has_met_writers();
@@ -115,24 +110,6 @@ void Round::Commit() {
   if ((plan_.flags() & kOpenEnded) != 0) reads_ = table_.UsedKeys(Extent::kValue);
   table_.ForgetAll();
   SendOrStage(std::move(items));
-}
-
-// Deleting the keys of a pattern is common, and mostly meets writers of that pattern. It needs no
-// check, because a key that it misses is like one that was written just afterwards.
-RangeChecking Round::RangeCheckingFor(std::span<const node::KeyWrite> items) const {
-  if (plan_.tasks.empty() || plan_.tasks.front()->listed_ranges == nullptr) {
-    return RangeChecking::kNotNeeded;
-  }
-  KVD_CHECK(plan_.tasks.size() == 1 && plan_.lines.empty(), "a task with listed ranges runs alone");
-  const Task& task = *plan_.tasks.front();
-  if (OnlyDeletesListedKeys(items, task)) return RangeChecking::kNotNeeded;
-  // The previous release could not read this commit's note after a crash and a rollback.
-  if (attempt_->pass->moves_elements && !backend_.cluster().allows_notes_with_ranges) {
-    return RangeChecking::kNotNeeded;
-  }
-  if (task.range_conflicts >= Task::kMaxRangeConflicts) return RangeChecking::kSkippedForConflicts;
-  return task.listed_ranges->is_too_large() ? RangeChecking::kSkippedForSize
-                                            : RangeChecking::kChecked;
 }
 
 // A commit tells its version only for the partition of its first key.

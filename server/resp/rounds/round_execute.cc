@@ -108,9 +108,10 @@ void Round::BeginAttempt() {
   backend_.Ask(std::nullopt, reader_.Next(), Await(RoundPhase::kReading, &Round::OnRead));
 }
 
-// A pass looks at the keys of waiters without using them, so no commit would check those.
+// A pass looks at the keys of waiters without using them, so no commit would check those. The same
+// holds for a key that is dropped from a listing because it seems to be absent.
 bool Round::MaySpeculate() const {
-  return passes_ == 0 && (plan_.flags() & kWrites) != 0 && plan_.lines.empty() &&
+  return passes_ == 0 && (plan_.flags() & (kWrites | kWalks)) == kWrites && plan_.lines.empty() &&
          !reservation_.is_wanted();
 }
 
@@ -279,12 +280,13 @@ void Round::Conclude() {
   if (plan_.is_shared && attempt_->pass->tasks_run < plan_.tasks.size()) return Dissolve();
   if (WaitForUnreadReplies()) return;  // Pages of the cache have passed no other check.
   if (DropAbandoned()) return RunPass();
+  if (!MayRelyOnListings()) return;
   for (const auto& [key, slot] : table_.slots()) {
     if (ValueCache::IsWorthKeeping(slot.stored)) context_.cache.Put(key, slot.version, slot.stored);
   }
   if (table_.HasWrites() || !attempt_->pass->effects.messages.empty()) return Commit();
   report_.is_contended = false;  // Or clients that poll a lock would keep its key hot.
-  reader_.is_of_one_moment() && !attempt_->is_speculative ? Deliver() : Validate();
+  reader_.is_of_one_moment() && !attempt_->is_speculative ? CheckRangesAndDeliver() : Validate();
 }
 
 // This read also brings the values that have changed, so a further pass needs no other.
@@ -293,7 +295,7 @@ void Round::Validate() {
   attempt_->may_speculate = false;
   const bool was_speculative = std::exchange(attempt_->is_speculative, false);
   if (reads_.size() <= (was_speculative ? 0 : 1) || IsBroken(Rule::kRedisSkipValidation))
-    return Deliver();
+    return CheckRangesAndDeliver();
   table_.ForgetUnused();
   reader_.Begin(reads_, Extent::kValue);
   ReadOn();

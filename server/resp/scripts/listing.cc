@@ -73,7 +73,8 @@ bool IsTooLongToList(std::string_view pattern, const Workspace& workspace) {
 Reply KeysInScript(const Words& words, Workspace& workspace) {
   const auto match = Glob::Compile(words[1]);
   if (!match || IsTooLongToList(words[1], workspace)) return PatternTooLong();
-  const Workspace::TaskState& task = workspace.task();
+  Workspace::TaskState& task = workspace.task();
+  task.has_whole_listing = true;
   Listing wanted{.database = workspace.database(), .pattern = words[1]};
   for (const Listing& listing : task.listings) {
     if (!ListsAlike(listing, wanted)) continue;
@@ -111,7 +112,10 @@ std::span<const Reply> FindListedPages(Listing wanted, Workspace& workspace) {
       continue;
     }
     task.used_listings |= bit;
-    if (*number < pages.size()) return pages.subspan(*number);
+    if (*number < pages.size()) {
+      if (listing.cursor == 0 && pages[*number].items[0].text == "0") task.has_whole_listing = true;
+      return pages.subspan(*number);
+    }
     wanted = listing;
     wanted.pages = std::min(kGrowth * listing.pages, Listing::kMaxPages);
     place = listing.place;

@@ -30,7 +30,7 @@ std::string PrefixOfFirstWalk(const Task& task) {
 
 void ListingTurns::Enter(const Task& task, absl::AnyInvocable<void()> begin) {
   const bool has_conflicted = task.range_conflicts > 0;
-  if (!task.may_list_and_write() || (queues_.empty() && !has_conflicted)) return begin();
+  if (!task.relies_on_listings() || (queues_.empty() && !has_conflicted)) return begin();
   const std::string prefix = PrefixOfFirstWalk(task);
   const auto queue = has_conflicted ? queues_.try_emplace(prefix).first : queues_.find(prefix);
   if (has_conflicted) ++queue->second.conflicted;

@@ -1,6 +1,6 @@
 // Lets the scripts and transactions of one node take turns if they list the same keys and write.
 // Otherwise a crowd of them would list at the same time again after each conflict. Only one could
-// commit each time, and all others would soon commit without a range check.
+// commit each time, and all others would wait for a reservation of the range.
 //
 // Tasks share a queue if their first listings have the same prefix. A task joins that queue if it
 // has had a range conflict, or if the queue has such a task. A turn lasts from the walks to the end

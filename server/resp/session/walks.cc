@@ -36,6 +36,23 @@ class Walk : public std::enable_shared_from_this<Walk> {
         memory_(memory),
         ended_(std::move(ended)) {}
 
+  // A reservation only saves conflicts, so the walks also begin if it is refused.
+  void Start() {
+    if (task_.range_reservation == nullptr) return StartNext();
+    node::AtomicRead read{.keys = {},
+                          .omit_values = true,
+                          .reserves = true,
+                          .ranges = task_.range_reservation->ranges,
+                          .excludes_writers = task_.range_reservation->excludes_writers};
+    backend_.Ask(std::nullopt, std::move(read),
+                 [self = shared_from_this()](const node::Result& result) {
+                   if (const auto* granted = std::get_if<node::Values>(&result)) {
+                     self->task_.range_reservation->id = granted->reservation;
+                   }
+                   self->StartNext();
+                 });
+  }
+
   void StartNext() {
     next_ = std::find_if(next_, task_.calls.end(),
                          [](const Call& call) { return call.command->has(kWalks); });
@@ -71,14 +88,11 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   [[nodiscard]] bool is_for_script() const { return listed_ > 0; }
 
-  // Scripts, and transactions that write, have their listings checked by their commits instead.
-  [[nodiscard]] bool wants_one_state() const { return !is_for_script() && !task_.listed_ranges; }
-
   // Most ranges fit one atomic page, which spares them a snapshot. Below feature level 11 the
   // response is not atomic, and the walk goes on with plain pages.
-  void PrepareFirstPage() {
-    request_.atomic = wants_one_state();
-    if (request_.atomic) request_.limit = node::kMaxScanLimit;
+  void MakeFirstPageAtomic() {
+    request_.atomic = true;
+    request_.limit = node::kMaxScanLimit;
   }
 
   void BeginIn(uint32_t database) {
@@ -87,8 +101,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     found_ = Reply::Array();
     count_ = 0;
     const ListedRanges* ranges = task_.listed_ranges.get();
-    const bool will_check = ranges != nullptr && !ranges->is_too_large() &&
-                            task_.range_conflicts < Task::kMaxRangeConflicts;
+    const bool will_check = ranges != nullptr && !ranges->is_too_large();
     Record(will_check ? Recording::kEachPage : Recording::kNoPage);
   }
 
@@ -194,7 +207,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (!match) return End(PatternTooLong());
     options_.match = *std::move(match);
     request_.prefix += options_.match.prefix();
-    PrepareFirstPage();
+    MakeFirstPageAtomic();
     FetchKeys();
   }
 
@@ -243,7 +256,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   // A page of several partitions lists its keys instead of counting them if they may belong to
   // different databases. A page of a single partition would count them all.
   void StartCount(const Words& /*words*/) {
-    PrepareFirstPage();
+    if (task_.listed_ranges == nullptr) MakeFirstPageAtomic();
     if (request_.atomic && backend_.cluster().partitions > 1) {
       request_.want = ScanWant::kCount;
       request_.keeps_listed_keys = true;
@@ -423,12 +436,12 @@ std::span<const Command> WalkCommands() {
 
 void RunWalks(Task& task, Backend& backend, Cursors& cursors, KeyCounter& counter,
               MemoryPool& memory, absl::AnyInvocable<void()> ended) {
-  if (task.may_list_and_write()) {
+  if (task.relies_on_listings()) {
     task.listed_ranges = std::make_unique<ListedRanges>();
     task.runs_alone = true;
   }
   auto walk = std::make_shared<Walk>(task, backend, cursors, counter, memory, std::move(ended));
-  backend.After(Duration::zero(), [walk = std::move(walk)] { walk->StartNext(); });
+  backend.After(Duration::zero(), [walk = std::move(walk)] { walk->Start(); });
 }
 
 }  // namespace kvd::resp

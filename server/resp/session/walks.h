@@ -1,8 +1,8 @@
 // The commands that go through the keys of a database: KEYS, SCAN, RANDOMKEY, DBSIZE,
 // and those of flush.h. They are made of scans. Only KEYS and DBSIZE show one state, from one
 // atomic page or else from a snapshot. In MULTI, KEYS and DBSIZE scan before the round, which then
-// amends their replies by what the transaction does to its own keys. For a script or a transaction
-// that may write, the walks also fill in Task::listed_ranges.
+// amends their replies by what the transaction does to its own keys. For a script, and for a
+// transaction that may write, the walks also fill in Task::listed_ranges.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once

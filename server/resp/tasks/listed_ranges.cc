@@ -47,4 +47,20 @@ void ListedRanges::AddPage(const KeyRange& range, std::span<const node::ScanEntr
   if (is_too_large_) checks_.clear();
 }
 
+std::vector<node::RangeCheck> ListedRanges::JoinedRanges() const {
+  std::vector<KeyRange> sorted;
+  sorted.reserve(checks_.size());
+  for (const node::RangeCheck& check : checks_) sorted.push_back(check.range);
+  std::ranges::sort(sorted, {}, &KeyRange::start);
+  std::vector<node::RangeCheck> joined;
+  for (KeyRange& range : sorted) {
+    if (!joined.empty() && joined.back().range.end == range.start) {
+      joined.back().range.end = std::move(range.end);
+    } else {
+      joined.push_back({std::move(range)});
+    }
+  }
+  return joined;
+}
+
 }  // namespace kvd::resp

@@ -15,8 +15,18 @@
 #include "common/key_range.h"
 #include "server/node/core/ranges.h"
 #include "server/node/core/scan.h"
+#include "server/node/core/transaction.h"
 
 namespace kvd::resp {
+
+// The ranges that a task reserves before it lists them again, after a conflict.
+struct RangeReservation {
+  // These two are as in node::AtomicRead.
+  std::vector<node::RangeCheck> ranges = {};
+  bool excludes_writers = false;
+  // Its stamp is 0 until the reservation is granted.
+  node::Age id = {};
+};
 
 class ListedRanges {
  public:
@@ -32,12 +42,15 @@ class ListedRanges {
   // True if one transaction cannot check so many keys or ranges. There are no checks then.
   [[nodiscard]] bool is_too_large() const { return is_too_large_; }
 
-  // True if two reads of a range have disagreed. The checks might still pass, but one of the
-  // listings would then be wrong.
+  // True if two reads of a range have disagreed, or a listed key has turned out to be absent. The
+  // checks might still pass, but one of the listings would then be wrong.
   [[nodiscard]] bool has_changed() const { return has_changed_; }
 
   // Their ranges do not overlap.
   [[nodiscard]] const std::vector<node::RangeCheck>& checks() const { return checks_; }
+
+  // Returns the ranges of the checks without their expectations, with adjacent ones joined.
+  [[nodiscard]] std::vector<node::RangeCheck> JoinedRanges() const;
 
  private:
   std::vector<node::RangeCheck> checks_;

@@ -46,10 +46,6 @@ struct Task {
     kSweep,     // Removes pages that were trimmed off its key.
   };
 
-  // After so many range conflicts a task commits without a range check, so that steady writers of
-  // the range cannot starve it.
-  static constexpr uint8_t kMaxRangeConflicts = 3;
-
   [[nodiscard]] static Task Answered(Reply reply) { return {.reply = std::move(reply)}; }
   [[nodiscard]] static Task Of(Call call);
   [[nodiscard]] static Task Exec(std::vector<Call> calls, std::shared_ptr<Watched> watched);
@@ -67,9 +63,9 @@ struct Task {
   // Nobody can get its reply, and it has no other effect.
   [[nodiscard]] bool is_cancelled() const { return is_disconnected && !has(kWrites); }
 
-  // Whether it is a script or an EXEC whose commit may depend on what its walks have listed.
-  [[nodiscard]] bool may_list_and_write() const {
-    return has(kWalks) && has(kWrites) && !has(kFlushes);
+  // Whether it is a script that lists keys, or an EXEC that lists keys and may write.
+  [[nodiscard]] bool relies_on_listings() const {
+    return has(kWalks) && has(kWrites | kRunsScript) && !has(kFlushes);
   }
 
   // Whether a LongReply can run it: it only reads the keys that it names, and has not waited yet.
@@ -90,7 +86,9 @@ struct Task {
   std::shared_ptr<Watched> watched = nullptr;
   std::vector<Workspace::Listing> listings = {};  // The walks that its scripts have asked for.
   std::vector<Reply> walked = {};  // What the walks among `calls` have found, and then these.
-  std::unique_ptr<ListedRanges> listed_ranges = nullptr;  // Set by walks if may_list_and_write().
+  std::unique_ptr<ListedRanges> listed_ranges = nullptr;  // Set by walks if relies_on_listings().
+  // A round sets this after a range conflict. The next walks ask for it, and their round takes it.
+  std::unique_ptr<RangeReservation> range_reservation = nullptr;
   MemoryPool::Share walk_memory = {};
   gateway::Caller caller = {};
   Instant arrived_at = {};

@@ -329,6 +329,13 @@ node::Result FakeBackend::LookUp(const node::ScanQuery& query) {
 }
 
 node::RangesRead FakeBackend::TakeOrRelease(const node::RangeRead& read) {
+  if (read.purpose == node::HoldPurpose::kCheck) {
+    served.back() = "check";
+    const auto changed = std::ranges::find_if(
+        read.ranges, [this](const node::RangeCheck& check) { return HasChanged(check); });
+    if (changed == read.ranges.end()) return {};
+    return {.failed_start = changed->range.start};
+  }
   served.back() = read.release != 0 ? "drop" : "snapshot";
   if (read.release != 0) {
     range_snapshots.erase(read.release);

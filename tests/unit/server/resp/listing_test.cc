@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -30,6 +31,12 @@ class ListingTest : public Talking {
     backend_.in_effect.resp.script_time = std::chrono::seconds(60);
     backend_.before = [this](const node::Operation& operation) -> std::optional<Refusal> {
       if (std::holds_alternative<node::Scan>(operation)) before_scan_();
+      const auto* read = std::get_if<node::AtomicRead>(&operation);
+      if (read != nullptr && !read->ranges.empty()) {
+        range_reservations_.emplace_back(!read->reserves          ? "release"
+                                         : read->excludes_writers ? "exclude"
+                                                                  : "turn");
+      }
       const auto writes = WritesOf(operation);
       if (writes.empty() || writes.front().action == node::KeyWrite::Action::kDraft) return {};
       ranges_of_commits_.push_back(RangesOf(operation).size());
@@ -70,7 +77,20 @@ class ListingTest : public Talking {
   const Round::Counts& counts() { return commons_.scheduler.counts(); }
   uint64_t unchecked() { return counts().unchecked_for_size + counts().unchecked_for_conflicts; }
 
+  // Sends the script from a crowd at once, and returns the replies.
+  std::vector<std::string> RepliesOfCrowd(int size, const std::string& source) {
+    backend_.Shuffle(7);
+    std::vector<Session*> crowd;
+    for (int i = 0; i < size; ++i) Send(*crowd.emplace_back(&Connect()), Script(source));
+    Settle();
+    std::vector<std::string> replies;
+    replies.reserve(crowd.size());
+    for (Session* session : crowd) replies.push_back(Heard(*session));
+    return replies;
+  }
+
   std::vector<size_t> ranges_of_commits_;
+  std::vector<std::string> range_reservations_;
   std::function<void()> before_scan_ = [] {};
 
  private:
@@ -178,6 +198,8 @@ TEST_F(ListingTest, AKeyThatOnlyOneOfTwoListingsHasSeenIsAConflict) {
 // One digest of both pages would have the same number of keys and the same highest version.
 TEST_F(ListingTest, AChangeBehindTheCursorOfALongListingIsAConflict) {
   Fill("t:", 1500);
+  backend_.has_atomic_pages = false;
+  backend_.max_atomic_keys = 1000;
   int scans = 0;
   before_scan_ = [&] {
     if (++scans != 2) return;
@@ -223,16 +245,67 @@ TEST_F(ListingTest, AScanOfOnlySomePagesIsNotChecked) {
   EXPECT_EQ(unchecked(), 0U);
 }
 
-TEST_F(ListingTest, DeletingOnlyListedKeysNeedsNoCheckHoweverLargeTheRangeIs) {
+TEST_F(ListingTest, DeletingAllListedKeysWorksHoweverLargeTheRangeIs) {
   Fill(DatabasePrefix(2) + "t:", 11'000);
   Say("SELECT 2");
   EXPECT_EQ(Say(Script("return redis.call('del', unpack(redis.call('keys', 't:*999')))")), ":11");
-  EXPECT_EQ(Say(Script("return redis.call('del', unpack(redis.call('scan', 0, 'match', "
-                       "'t:777*')[2]))")),
-            ":11");
-  EXPECT_THAT(Say("MULTI\nKEYS t:5555\nDEL t:5555\nEXEC"), EndsWith(":1"));
-  EXPECT_THAT(ranges_of_commits_, ElementsAre(0, 0, 0));
-  EXPECT_EQ(unchecked(), 0U);
+  EXPECT_THAT(ranges_of_commits_, ElementsAre(0));
+  EXPECT_EQ(counts().unchecked_for_size, 1U);
+}
+
+TEST_F(ListingTest, DeletingAllListedKeysIsCheckedUntilItHasHadThreeConflicts) {
+  Fill("t:old", 2);
+  BeforeCommits(100, [this](int left) { backend_.Put("t:" + std::to_string(left), "v"); });
+  EXPECT_EQ(Say(Script("return redis.call('del', unpack(redis.call('keys', 't:*')))")), ":5");
+  EXPECT_THAT(ranges_of_commits_, ElementsAre(1, 1, 1, 0));
+  EXPECT_EQ(counts().unchecked_for_conflicts, 1U);
+}
+
+TEST_F(ListingTest, NoTicketIsGivenTwice) {
+  for (const std::string listing : {"redis.call('keys', 't:*')", "redis.call('scan', 0)[2]"}) {
+    for (const int tickets : {1, 5, 1500}) {
+      backend_.keys.clear();
+      Fill("t:", tickets);
+      std::vector<std::string> given =
+          RepliesOfCrowd(8, "local free = " + listing +
+                                " if #free == 0 then return 0 end table.sort(free) "
+                                "redis.call('del', free[1]) return free[1]");
+      std::erase(given, ":0");
+      EXPECT_THAT(given, Each(HasSubstr(" t:")));
+      EXPECT_EQ(std::ssize(given), std::min(tickets, 8)) << listing;
+      EXPECT_EQ(std::set(given.begin(), given.end()).size(), given.size()) << listing;
+    }
+  }
+}
+
+TEST_F(ListingTest, TheLastKeyOfARangeThatIsTooLargeToCheckIsGivenOnce) {
+  Fill("t:", 10'001);
+  backend_.Put("t:last", "v");
+  const auto replies = RepliesOfCrowd(3,
+                                      "local free = redis.call('keys', 't:*last') "
+                                      "if #free > 0 then redis.call('del', free[1]) end "
+                                      "return #free");
+  EXPECT_THAT(replies, ::testing::UnorderedElementsAre(":0", ":0", ":1"));
+}
+
+TEST_F(ListingTest, AScriptThatOnlyReadsSeesItsListingAndItsKeysAtOneMoment) {
+  for (const std::string command : {"EVAL", "EVAL_RO"}) {
+    backend_.keys.clear();
+    backend_.Put("count", "0");
+    bool has_listed = false;
+    backend_.before = [&](const node::Operation& operation) -> std::optional<Refusal> {
+      const bool is_scan = std::holds_alternative<node::Scan>(operation);
+      if (has_listed && !is_scan && !backend_.keys.contains("t:new")) {
+        backend_.Put("t:new", "v");
+        backend_.Put("count", "1");
+      }
+      has_listed = has_listed || is_scan;
+      return {};
+    };
+    EXPECT_EQ(
+        Say(command + " \"return {#redis.call('keys', 't:*'), redis.call('get', 'count')}\" 0"),
+        "*2 :1 $1 1");
+  }
 }
 
 TEST_F(ListingTest, DeletingAKeyThatWasNotListedIsChecked) {
@@ -258,17 +331,31 @@ TEST_F(ListingTest, AScriptThatDecidesNotToWriteOnlyScans) {
   EXPECT_THAT(backend_.served, ElementsAre("scan"));
 }
 
-TEST_F(ListingTest, MoreThan10000KeysAreCountedAndNotChecked) {
+TEST_F(ListingTest, AScriptCannotWriteAfterListingMoreThan10000Keys) {
   Fill("t:", 10'000);
   EXPECT_EQ(Say(StoreCount("t:*")), ":10000");
   EXPECT_THAT(std::exchange(ranges_of_commits_, {}), ElementsAre(Gt(0)));
   Fill("t:more", 1);
-  EXPECT_EQ(Say(StoreCount("t:*")), ":10001");
-  EXPECT_EQ(Say(StoreCountByScan()), ":10001");
-  Fill("u:", 2000);
-  EXPECT_THAT(Say("MULTI\nSET count 0\nDBSIZE\nEXEC"), EndsWith(":12002"));
-  EXPECT_THAT(ranges_of_commits_, ElementsAre(0, 0, 0));
-  EXPECT_EQ(counts().unchecked_for_size, 3U);
+  EXPECT_THAT(Say(StoreCount("t:*")), HasSubstr("more than 10000 keys"));
+  EXPECT_THAT(Say(StoreCountByScan()), HasSubstr("more than 10000 keys"));
+  EXPECT_THAT(ranges_of_commits_, IsEmpty());
+  EXPECT_EQ(Say(Script("return #redis.call('keys', 't:*')")), ":10001");
+  EXPECT_THAT(backend_.served, Contains("snapshot"));
+}
+
+TEST_F(ListingTest, AScriptThatLeavesTheEndOfAScanUnreadMayWriteAtAnySize) {
+  Fill("t:", 12'000);
+  EXPECT_EQ(Say(Script("local at = redis.call('scan', 0, 'count', 3000)[1] "
+                       "at = redis.call('scan', at, 'count', 3000)[1] "
+                       "return redis.call('set', 'at', at)")),
+            "+OK");
+}
+
+TEST_F(ListingTest, ATransactionThatCountsMoreThan10000KeysIsNotChecked) {
+  Fill("t:", 12'000);
+  EXPECT_THAT(Say("MULTI\nSET count 0\nDBSIZE\nEXEC"), EndsWith(":12001"));
+  EXPECT_THAT(ranges_of_commits_, ElementsAre(0));
+  EXPECT_EQ(counts().unchecked_for_size, 1U);
 }
 
 TEST_F(ListingTest, MoreThan16RangesAreCountedAndNotChecked) {
@@ -280,11 +367,17 @@ TEST_F(ListingTest, MoreThan16RangesAreCountedAndNotChecked) {
   EXPECT_EQ(counts().unchecked_for_size, 1U);
 }
 
-TEST_F(ListingTest, AfterThreeConflictsAScriptCommitsUncheckedAndIsCounted) {
+TEST_F(ListingTest, AfterAConflictAScriptTakesItsTurnAndThenKeepsWritersWaiting) {
+  BeforeCommits(2, [this](int left) { backend_.Put("t:" + std::to_string(left), "v"); });
+  EXPECT_EQ(Say(StoreCount("t:*")), ":2");
+  EXPECT_THAT(range_reservations_, ElementsAre("turn", "release", "exclude", "release"));
+}
+
+TEST_F(ListingTest, AScriptWhoseRangeKeepsChangingWritesNothing) {
   BeforeCommits(100, [this](int left) { backend_.Put("t:" + std::to_string(left), "v"); });
-  EXPECT_EQ(Say(StoreCount("t:*")), ":3");
-  EXPECT_THAT(ranges_of_commits_, ElementsAre(1, 1, 1, 0));
-  EXPECT_EQ(counts().unchecked_for_conflicts, 1U);
+  EXPECT_THAT(Say(StoreCount("t:*")), ::testing::StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(ranges_of_commits_, Each(1));
+  EXPECT_FALSE(backend_.keys.contains("count"));
 }
 
 TEST_F(ListingTest, AScriptSharesNoRoundWithAWriterOfItsRange) {
