@@ -169,7 +169,13 @@ Task Dialogue::Select(const Command& command, Words words) {
 }
 
 Task Dialogue::InterpretRow(const Command& command, Words words) {
-  if (!FitsArity(words, command.arity)) return Refuse(WrongArity(command.name));
+  if (!FitsArity(words, command.arity)) {
+    if (command.name != "exec") return Refuse(WrongArity(command.name));
+    // The client takes any reply to EXEC for the end of its transaction.
+    multi_.reset();
+    (void)TakeWatched();
+    return Task::Answered(ExecAborted(": wrong number of arguments for 'exec' command"));
+  }
   if (const auto* run = std::get_if<Command::OnDialogue>(&command.run)) return (this->**run)(words);
   if (multi_ && command.has(kNoMulti)) {
     return Refuse(Reply::Error(fmt::format(

@@ -81,6 +81,12 @@ TEST_F(CommandsTest, WhatIsLackingIsNamedAndAbortsATransaction) {
   EXPECT_TRUE(backend_.keys.empty());
 }
 
+TEST_F(CommandsTest, ExecWithArgumentsDiscardsTheTransactionAndItsWatches) {
+  EXPECT_THAT(Say("WATCH k\nMULTI\nSET k v\nEXEC now"), HasSubstr("+QUEUED -EXECABORT"));
+  EXPECT_EQ(Say("SETNX k other"), ":1");
+  EXPECT_EQ(Say("MULTI\nDEL k\nEXEC"), "+OK +QUEUED *1 :1");
+}
+
 TEST_F(CommandsTest, EachRowHasTheFlagsThatItsFunctionNeeds) {
   for (const Command& command : AllCommands()) {
     SCOPED_TRACE(command.name);
