@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <functional>
 #include <future>
 #include <thread>
@@ -252,6 +253,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
   const auto log = [this](const std::string& same, LogLine line) {
     server_->refusals().Tell("resp " + same, std::move(line));
   };
+  const char* const notes_folder = std::getenv("KVD_NOTES_DIR");
   auto opened = resp::Port::Open(
       {.redis = *at,
        .advertised = setup_.node.resp_advertise,
@@ -261,7 +263,10 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
        .asks_clients = credentials_->asks_clients(),
        .seed = SystemRandom().Next(),
        .threads = setup_.threads.resp_threads,
-       .notes_path = data_.dir().pop_notes_path(),
+       .notes = {.folder = notes_folder != nullptr ? notes_folder : "",
+                 .node = data_.identity().node_uuid,
+                 .starts = data_.identity().incarnation.counter,
+                 .fallback_path = data_.dir().pop_notes_path()},
        .connections_allowed =
            [] {
              return rpc::ConnectionsWithin(rpc::FilesAllowed(), rpc::Refusals::Port::kClients) / 4;

@@ -7,8 +7,8 @@ kvd_module(server/resp
     info/census.cc info/statistics.cc
     notes/note_store.cc notes/pop_notes.cc
     port/availability.cc port/listeners.cc port/node_backend.cc port/note_file.cc
-    port/polled_socket.cc port/port.cc port/port_cluster.cc port/shared_socket.cc port/socket.cc
-    port/socket_thread.cc port/worker.cc
+    port/note_folder.cc port/polled_socket.cc port/port.cc port/port_cluster.cc
+    port/shared_socket.cc port/socket.cc port/socket_thread.cc port/worker.cc
     pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
     rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
     rounds/frozen_keys.cc rounds/group_commit.cc rounds/key_reader.cc rounds/long_reply.cc

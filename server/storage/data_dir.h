@@ -8,7 +8,7 @@
 //   CONDEMNED why the directory must not be used again; absent otherwise
 //   CLEAN     present after a clean stop; removed, durably, before anything is written
 //   CRASHES   the times of the starts that followed a crash, since the last clean stop
-//   POPS      the pops of the Redis port whose replies are not sent yet; mapped, never synced
+//   POPS      the unanswered pops of the Redis port, unless they are on a tmpfs; never synced
 //   RESERVE   space that is released when the disk is full, see reserve.h
 //   DAMAGED/  what the directory held before it was set aside, see BeginSetAside()
 //   log/ data/   the log and the database

@@ -112,14 +112,19 @@ class Cluster:
     def data_dir(self, node: str) -> Path:
         return self._folder / node
 
+    def notes_dir(self, node: str) -> Path:
+        """A node that is killed would leave its notes of pops in /dev/shm."""
+        return self._folder / f"{node}.notes"
+
     def _command(self, node: str, kvd: Path) -> list[str | Path]:
         return [kvd, "--config", self.file, "--node", node]
 
     def start(self, node: str, kvd: Path = KVD) -> None:
+        environment = os.environ | {"KVD_NOTES_DIR": str(self.notes_dir(node))}
+        environment |= self.environment.get(node, {})
         with open(self._folder / f"{node}.log", "ab") as log:
             self._running[node] = subprocess.Popen(
-                self._command(node, kvd), env=os.environ | self.environment.get(node, {}),
-                stdout=log, stderr=log)
+                self._command(node, kvd), env=environment, stdout=log, stderr=log)
 
     def stop(self, node: str) -> None:
         """As an operator does; whoever does not end with 0 fails the check."""

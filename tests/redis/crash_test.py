@@ -29,7 +29,8 @@ class CrashTest(ClusterCase):
 
     @property
     def notes(self) -> Path:
-        return self.cluster.data_dir("n1") / "POPS"
+        [path] = self.cluster.notes_dir("n1").iterdir()
+        return path
 
     def setUp(self) -> None:
         await_that("all nodes serve", lambda: self.cluster.is_ready()

@@ -66,6 +66,9 @@ spec:
             {{- if not (hasKey (.Values.env | default dict) "HOME") }}
             - { name: HOME, value: /var/lib/kvd }  # For the records of kvctl undo.
             {{- end }}
+            {{- if not (hasKey (.Values.env | default dict) "KVD_NOTES_DIR") }}
+            - { name: KVD_NOTES_DIR, value: /dev/shm/kvd }  # It outlives the pod's containers.
+            {{- end }}
             {{- range $key, $value := .Values.env }}
             - { name: {{ $key }}, value: {{ quote $value }} }
             {{- end }}

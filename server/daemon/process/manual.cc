@@ -51,6 +51,9 @@ std::string DaemonPage(std::string_view date) {
       "Where the option is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR, KVD_LISTEN,\n"
       "KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT,\n"
       "KVD_MAX_FEATURE_LEVEL, KVD_ALL_NODES_STOPPED=1.");
+  page.Text(
+      "KVD_NOTES_DIR names a private folder on a tmpfs, in which the Redis port records its\n"
+      "unanswered pops. The default is a folder in /dev/shm. A dot stands for the data directory.");
   page.Section("SIGNALS");
   page.Item(
       "TERM, INT",

@@ -19,6 +19,7 @@ namespace {
 constexpr uint8_t kNotesFormat = 1;
 constexpr size_t kNotesHeaderBytes = 64;
 constexpr size_t kNotesTimeOffset = kNotesHeaderBytes - sizeof(uint64_t);
+constexpr size_t kNotesStartsOffset = kNotesTimeOffset - sizeof(uint64_t);
 constexpr size_t kNoteHeadBytes = 32;
 constexpr size_t kSmallestNoteBlock = 64;
 
@@ -55,10 +56,13 @@ std::string_view WhyNotesMayBeOutdated(const NotesHeader& header, std::string_vi
   if (origin.boot == 0) return "the node cannot read the boot id of its machine";
   if (header.boot != origin.boot) return "the node's machine has restarted or is another one";
   if (header.cluster != cluster) return "the node is in another cluster than before";
-  if (header.file != origin.file) return "the node's data directory is a copy";
+  if (header.file != origin.file) return "the node's file of notes is a copy";
+  const uint64_t starts = ByteReader(memory.substr(kNotesStartsOffset)).U64().value_or(0);
+  if (origin.starts != 0 && origin.starts <= starts)
+    return "the node's data directory was restored";
   const UnixMillis written_at = ByteReader(memory.substr(kNotesTimeOffset)).U64().value_or(0);
   if (origin.changed_at > written_at + kNotesTimeSlack) {
-    return "another program has changed the node's file POPS";
+    return "another program has changed the node's file of notes";
   }
   return "";
 }
@@ -74,6 +78,30 @@ bool RefersToCommit(NoteStore::Kind kind) {
 }
 
 }  // namespace
+
+bool NoteStore::HasNotes(NoteMemory& memory) {
+  const auto header = NotesHeader::Decode(memory.bytes());
+  if (!header) return false;
+  NoteStore store;
+  store.memory_ = &memory;
+  store.salt_ = header->salt;
+  // With a doubt, damaged notes are not erased.
+  Found found{.doubt = "the notes are only counted"};
+  store.ReadNotes(found);
+  return !found.notes.empty();
+}
+
+Status NoteStore::Move(NoteMemory& from, NoteMemory& to) {
+  const std::string_view bytes = from.bytes();
+  NotesHeader header = *NotesHeader::Decode(bytes);
+  header.file = to.origin().file;
+  KVD_RETURN_IF_ERROR(to.Resize(bytes.size()));
+  to.Write(kNotesStartsOffset, bytes.substr(kNotesStartsOffset));
+  KVD_RETURN_IF_ERROR(from.Resize(0));
+  to.Write(0, header.Encode());
+  WriteNoteWord(to, kNotesTimeOffset, to.Now());
+  return OkStatus();
+}
 
 NoteStore::Found NoteStore::Open(NoteMemory& memory, uint64_t cluster, uint64_t salt) {
   memory_ = &memory;
@@ -95,7 +123,8 @@ NoteStore::Found NoteStore::Open(NoteMemory& memory, uint64_t cluster, uint64_t 
     salt_ = salt;
     unwritten_header_ = NotesHeader{salt, origin.boot, origin.file, cluster}.Encode();
   }
-  Reserve(kMinBytes).IgnoreError();  // Add() tries again, and reports the error.
+  // If this fails, Add() tries again, and reports the error.
+  if (Reserve(kMinBytes).ok() && origin.starts != 0) WriteWord(kNotesStartsOffset, origin.starts);
   return found;
 }
 

@@ -6,8 +6,8 @@
 // from the header. Neither damage nor the bytes of a client's element can therefore form a note.
 //
 // Acting on an outdated note would deliver an element twice. Notes are therefore trusted only in
-// the very file that they were written to, within the same boot and cluster, and only if no other
-// program has changed that file since.
+// the very file that they were written to, within the same boot and cluster, by a later start of
+// the node, and only if no other program has changed that file since.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
@@ -34,6 +34,8 @@ class NoteMemory {
     uint64_t boot = 0;  // 0 if the machine does not tell, so that no note is trusted.
     uint64_t file = 0;
     UnixMillis changed_at = 0;  // When any program last changed the file, by the clock of Now().
+    // How often the node has started, by the count in its data directory. 0 if it is not known.
+    uint64_t starts = 0;
   };
 
   virtual ~NoteMemory() = default;
@@ -77,6 +79,14 @@ class NoteStore {
     std::string_view doubt = {};   // If not empty, why they may be outdated. They are then erased.
     bool is_damaged = false;       // Further notes may have been lost.
   };
+
+  // Whether the memory has any note, trusted or not. Changes nothing.
+  [[nodiscard]] static bool HasNotes(NoteMemory& memory);
+
+  // Moves the notes to `to`, where they are as trusted as they were. `from` is empty afterwards,
+  // unless this fails. At no time do both have the notes. REQUIRES: HasNotes(from), and they are
+  // this process's own.
+  [[nodiscard]] static Status Move(NoteMemory& from, NoteMemory& to);
 
   // Reads what an earlier process has left. `memory` must outlive this object, and `salt` must be
   // random. Call it once.

@@ -65,7 +65,7 @@ std::optional<node::Command> DecodeCommitNote(std::string_view body) {
 PopNotes::Recovered PopNotes::Open(NoteMemory& memory, uint64_t cluster, uint64_t salt) {
   NoteStore::Found found = store_.Open(memory, cluster, salt);
   Recovered recovered;
-  recovered.doubt = found.doubt.empty() ? "the node's file POPS is damaged" : found.doubt;
+  recovered.doubt = found.doubt.empty() ? "the node's file of notes is damaged" : found.doubt;
   std::map<NoteId, OpenCommit> commits;
   for (const auto& [id, state, body] : found.notes) {
     if (state.kind != NoteKind::kCommit || !found.doubt.empty()) continue;
@@ -103,7 +103,7 @@ PopNotes::Recovered PopNotes::Open(NoteMemory& memory, uint64_t cluster, uint64_
     backend_.Log("notes damaged",
                  {LogLevel::kWarn,
                   "resp",
-                  "the file POPS in the data directory was damaged or of a newer kvd; if this node "
+                  "the file with the notes of pops was damaged or of a newer kvd; if this node "
                   "has crashed, check the queues for missing jobs",
                   {}});
   }

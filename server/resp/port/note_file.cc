@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -41,7 +42,7 @@ uint64_t HashOfBootId() {
 
 }  // namespace
 
-NoteFile::NoteFile(std::string path) : path_(std::move(path)) {
+NoteFile::NoteFile(std::string path, uint64_t starts) : path_(std::move(path)) {
   static std::once_flag once;
   std::call_once(once, [] {
     struct sigaction action = {};
@@ -50,6 +51,7 @@ NoteFile::NoteFile(std::string path) : path_(std::move(path)) {
     sigaction(SIGBUS, &action, &earlier_bus_action);
   });
   status_ = Map();
+  origin_.starts = starts;
 }
 
 NoteFile::~NoteFile() {
@@ -73,6 +75,17 @@ Status NoteFile::Map() {
              .file = Hash64(fmt::format("{} {}", info.st_dev, info.st_ino)),
              .changed_at = MillisOfTimespec(info.st_ctim)};
   return OkStatus();
+}
+
+Status NoteFile::Lock() {
+  KVD_RETURN_IF_ERROR(status_);
+  if (flock(fd_, LOCK_EX | LOCK_NB) == 0) return OkStatus();
+  if (errno != EWOULDBLOCK) return ErrorOf(errno);
+  return MakeStatus(StatusCode::kInternal, path_ + " is in use by another process");
+}
+
+void NoteFile::RemoveUnlessItHasNotes() {
+  if (status_.ok() && !NoteStore::HasNotes(*this)) unlink(path_.c_str());
 }
 
 std::string_view NoteFile::bytes() {

@@ -5,7 +5,8 @@
 // full disk that copies on write, or if another program truncates the file. The file is then
 // emptied, and the node goes on without notes until its next start.
 //
-// The first write to a page that the kernel has written back waits while the file system hangs.
+// On a disk, the first write to a page that the kernel has written back waits while the file system
+// hangs. See note_folder.h for where the file is kept.
 //
 // Threading: confined to one thread at a time.
 #pragma once
@@ -13,6 +14,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -27,12 +29,20 @@ class NoteFile final : public NoteMemory {
   static constexpr size_t kMaxBytes = size_t{1} << 30U;
 
   // Creates the file if it is missing. If it cannot be used, this memory is empty, and Resize()
-  // reports why.
-  explicit NoteFile(std::string path);
+  // reports why. `starts` is as in Origin.
+  explicit NoteFile(std::string path, uint64_t starts = 0);
   ~NoteFile() override;
   NoteFile(const NoteFile&) = delete;
   NoteFile& operator=(const NoteFile&) = delete;
 
+  // Keeps other processes from locking the file while this object lives. Fails if one has locked
+  // it, or if the file cannot be used.
+  [[nodiscard]] Status Lock();
+
+  // This object must not be written to afterwards.
+  void RemoveUnlessItHasNotes();
+
+  [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] Origin origin() const override { return origin_; }
   [[nodiscard]] std::string_view bytes() override;
   void Write(size_t offset, std::string_view bytes) override;

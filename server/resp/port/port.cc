@@ -125,6 +125,7 @@ void Port::Stop(Duration grace) {
   if (!thread_.joinable()) return;
   Drain(grace);
   thread_.join();
+  if (note_file_) CloseNoteFile(options_.notes, *note_file_);
 }
 
 void Port::SetSettings(Settings settings) {
@@ -139,8 +140,9 @@ void Port::OnTopology(const topology::Topology& topology) {
   backend_.OnTopology(topology);
   backend_.Post([this, cluster = Hash64(topology.cluster_id.ToBytes())] {
     if (note_file_) return;
-    commons_.scheduler.settler().Resume(note_file_.emplace(options_.notes_path), cluster,
-                                        backend_.Draw());
+    note_file_ = OpenNoteFile(options_.notes,
+                              [this](LogLine line) { options_.log("notes", std::move(line)); });
+    commons_.scheduler.settler().Resume(*note_file_, cluster, backend_.Draw());
   });
 }
 

@@ -34,6 +34,7 @@
 #include "server/resp/port/listeners.h"
 #include "server/resp/port/node_backend.h"
 #include "server/resp/port/note_file.h"
+#include "server/resp/port/note_folder.h"
 #include "server/resp/port/polled_socket.h"
 #include "server/resp/port/probation.h"
 #include "server/resp/port/socket_thread.h"
@@ -52,8 +53,8 @@ class Port {
     std::optional<security::Certificates> certificates;  // nullopt: plaintext.
     bool asks_clients = false;                           // For their certificates.
     uint64_t seed = 0;
-    uint32_t threads = 1;    // One runs the sessions, and the others are socket threads.
-    std::string notes_path;  // Of the NoteFile.
+    uint32_t threads = 1;  // One runs the sessions, and the others are socket threads.
+    NoteLocation notes;
 
     // The limit of connections, as far as the open files of the process decide it.
     std::function<uint32_t()> connections_allowed;
@@ -157,7 +158,8 @@ class Port {
   bool has_warned_of_address_ = false;
   const int epoll_;
   NodeBackend backend_;
-  std::optional<NoteFile> note_file_;  // nullopt until the cluster is known.
+  // Null until the cluster is known.
+  std::unique_ptr<NoteFile> note_file_;
   Commons commons_{backend_};
   std::optional<security::TlsServer> tls_;
   std::vector<std::unique_ptr<SocketThread>> socket_threads_;

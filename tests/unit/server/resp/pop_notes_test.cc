@@ -1,8 +1,10 @@
 // Pops of a process that crashes, and what the next process does with their notes.
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -14,6 +16,7 @@
 #include <vector>
 
 #include "server/resp/port/note_file.h"
+#include "server/resp/port/note_folder.h"
 #include "tests/support/fake_note_memory.h"
 #include "tests/unit/server/resp/talking.h"
 
@@ -371,6 +374,108 @@ TEST_F(NoteFileTest, AFileThatCannotBeOpenedIsEmptyAndSaysWhy) {
   NoteFile file(path_);
   EXPECT_TRUE(file.bytes().empty());
   EXPECT_THAT(kvd::Message(file.Resize(4096)), HasSubstr(path_ + ": Is a directory"));
+}
+
+class NoteFolderTest : public NoteFileTest {
+ protected:
+  ~NoteFolderTest() override { std::filesystem::remove_all(location_.folder); }
+
+  std::unique_ptr<NoteFile> Open() {
+    return OpenNoteFile(location_, [this](const LogLine& /*line*/) { ++warnings_; });
+  }
+
+  static void AddNote(NoteFile& file) {
+    NoteStore store;
+    (void)store.Open(file, /*cluster=*/1, /*salt=*/2);
+    ASSERT_TRUE(store.Add({NoteStore::Kind::kOwed}, "job").ok());
+  }
+
+  [[nodiscard]] bool UsesDataDirectory() const { return std::filesystem::exists(path_); }
+
+  NoteLocation location_{.folder = path_ + "-notes", .node = {}, .fallback_path = path_};
+  int warnings_ = 0;
+};
+
+TEST_F(NoteFolderTest, TheNextProcessFindsTheNotesOutsideOfTheDataDirectory) {
+  AddNote(*Open());
+  EXPECT_TRUE(NoteStore::HasNotes(*Open()));
+  EXPECT_FALSE(UsesDataDirectory());
+  EXPECT_EQ(warnings_, 0);
+}
+
+TEST_F(NoteFolderTest, ANodeWhoseDataDirectoryWentBackDoubtsItsNotes) {
+  const auto doubt_at = [this](uint64_t starts) {
+    location_.starts = starts;
+    return std::string(NoteStore().Open(*Open(), /*cluster=*/1, /*salt=*/3).doubt);
+  };
+  location_.starts = 5;
+  AddNote(*Open());
+  EXPECT_EQ(doubt_at(6), "");
+  EXPECT_THAT(doubt_at(6), HasSubstr("restored"));
+}
+
+TEST_F(NoteFolderTest, NotesInTheDataDirectoryAreSettledBeforeItsFileIsRemoved) {
+  NoteFile old(path_);
+  AddNote(old);
+  EXPECT_TRUE(NoteStore::HasNotes(*Open()));
+  ASSERT_TRUE(old.Resize(0).ok());
+  (void)Open();
+  EXPECT_FALSE(UsesDataDirectory());
+}
+
+TEST_F(NoteFolderTest, TheNotesThatAStopLeavesOutliveTheTmpfs) {
+  const auto file = Open();
+  AddNote(*file);
+  CloseNoteFile(location_, *file);
+  EXPECT_EQ(std::filesystem::remove_all(location_.folder), 1U);
+  const NoteStore::Found found = NoteStore().Open(*Open(), /*cluster=*/1, /*salt=*/3);
+  EXPECT_EQ(found.doubt, "");
+  ASSERT_EQ(found.notes.size(), 1U);
+  EXPECT_EQ(found.notes[0].body, "job");
+}
+
+TEST_F(NoteFolderTest, AFolderThatOthersMayWriteIsNotUsed) {
+  std::filesystem::create_directory(location_.folder);
+  std::filesystem::permissions(location_.folder, std::filesystem::perms::all);
+  (void)Open();
+  EXPECT_TRUE(UsesDataDirectory());
+  EXPECT_EQ(warnings_, 1);
+}
+
+TEST_F(NoteFolderTest, ALinkIsNotUsed) {
+  const std::string target = path_ + "-target";
+  ASSERT_EQ(mkdir(target.c_str(), S_IRWXU), 0);
+  std::filesystem::create_directory_symlink(target, location_.folder);
+  (void)Open();
+  EXPECT_TRUE(UsesDataDirectory());
+  EXPECT_EQ(std::filesystem::remove_all(target), 1U);
+}
+
+TEST_F(NoteFolderTest, ACopyOfARunningNodeDoesNotShareItsFile) {
+  const auto running = Open();
+  (void)Open();
+  EXPECT_TRUE(UsesDataDirectory());
+}
+
+TEST_F(NoteFolderTest, OnlyOldFilesWithoutNotesOrAProcessAreRemoved) {
+  (void)Open();
+  const auto path_of = [this](const std::string& name) { return location_.folder + "/" + name; };
+  NoteFile running(path_of("running.pops"));
+  ASSERT_TRUE(running.Lock().ok());
+  NoteFile crashed(path_of("crashed.pops"));
+  AddNote(crashed);
+  for (const char* name : {"abandoned.pops", "other.txt", "recent.pops"}) {
+    const NoteFile created(path_of(name));
+  }
+  const auto old = std::filesystem::file_time_type::clock::now() - std::chrono::days(2);
+  for (const char* name : {"running.pops", "crashed.pops", "abandoned.pops", "other.txt"}) {
+    std::filesystem::last_write_time(path_of(name), old);
+  }
+  (void)Open();
+  EXPECT_FALSE(std::filesystem::exists(path_of("abandoned.pops")));
+  for (const char* name : {"running.pops", "crashed.pops", "other.txt", "recent.pops"}) {
+    EXPECT_TRUE(std::filesystem::exists(path_of(name))) << name;
+  }
 }
 
 }  // namespace
