@@ -124,9 +124,10 @@ class ListingsTest(ListingCase):
             while not stop.is_set():
                 client.pipeline(*writes)
 
-        with meanwhile(*(partial(write, client) for client in self.clients[1:])):
-            for _ in range(20):
-                self.assertEqual(self.clients[0]("eval", STORE_COUNT, 1, "count", "busy:*"), 5)
+        writers = [self.connect(node) for node in self.NODES]
+        with meanwhile(*(partial(write, writer) for writer in writers)):
+            for key in ["count", "busy:1"] * 10:
+                self.assertEqual(self.clients[0]("eval", STORE_COUNT, 1, key, "busy:*"), 5)
         self.assertEqual(self.unchecked("conflicts"), before)
 
 

@@ -127,6 +127,9 @@ class KeyTable {
   // Notes the key unless so much of it is known.
   void Need(Slot& slot, Extent extent);
 
+  // Notes a key that the pass has overwritten without reading it.
+  void NeedOverwritten(Slot& slot) { Note(slot, Extent::kHead); }
+
   // Notes the key if its expiry time is not known.
   [[nodiscard]] Expiry ExpiryOf(Slot& slot);
   void Write(Slot& slot, Change change);

@@ -24,8 +24,8 @@ class Reservation {
   // All further reads reserve their keys.
   void Reserve() { is_wanted_ = true; }
 
-  // Goes on with the reservation of ranges that a task's walks have made, and ends it in the same
-  // way. Does nothing if it was not granted.
+  // Goes on with the reservation of ranges that was made for a task's walks, and renews and ends
+  // it like that of keys. Does nothing if it was not granted.
   void Adopt(RangeReservation reserved);
 
   // Further reads and renewals are firm, see node::Hold. Timers renew the reservation whenever

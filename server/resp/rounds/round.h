@@ -152,6 +152,7 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] bool MustYieldFor(std::span<const std::string_view> found);
   void Yield();
   [[nodiscard]] bool DropAbandoned();
+  [[nodiscard]] bool HasEffects() const;
   void Conclude();
   void Validate();
 
@@ -160,7 +161,7 @@ class Round : public std::enable_shared_from_this<Round> {
   [[nodiscard]] std::optional<RangeChecking> RangeCheckingFor(Task& task);
   void CheckRangesAndDeliver();
   void OnRangesChecked(node::Result result);
-  void OnRangeConflict();
+  void OnRangeConflict(bool writes);
 
   // round_commit.cc
   [[nodiscard]] bool MayWrite();

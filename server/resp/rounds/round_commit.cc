@@ -190,7 +190,7 @@ void Round::OnCommitted(node::Result result) {
     return OnRefused(Drafts::HaveEnded(*refusal) ? Drafts::Interrupted() : *refusal);
   }
   if (const auto* conflict = std::get_if<node::Mismatch>(&result)) {
-    return conflict->actual == partition::kRangeChanged ? OnRangeConflict()
+    return conflict->actual == partition::kRangeChanged ? OnRangeConflict(/*writes=*/true)
                                                         : OnConflict(conflict->key);
   }
   if (attempt_->range_checking == RangeChecking::kSkippedForSize) {

@@ -273,6 +273,10 @@ bool Round::DropAbandoned() {
   return true;
 }
 
+bool Round::HasEffects() const {
+  return table_.HasWrites() || !attempt_->pass->effects.messages.empty();
+}
+
 void Round::Conclude() {
   KVD_CHECK(attempt_->pass && reader_.is_done() && !table_.lacks_pages(),
             "a pass counts only if all that it used was read");
@@ -284,7 +288,7 @@ void Round::Conclude() {
   for (const auto& [key, slot] : table_.slots()) {
     if (ValueCache::IsWorthKeeping(slot.stored)) context_.cache.Put(key, slot.version, slot.stored);
   }
-  if (table_.HasWrites() || !attempt_->pass->effects.messages.empty()) return Commit();
+  if (HasEffects()) return Commit();
   report_.is_contended = false;  // Or clients that poll a lock would keep its key hot.
   reader_.is_of_one_moment() && !attempt_->is_speculative ? CheckRangesAndDeliver() : Validate();
 }

@@ -60,6 +60,23 @@ bool DropVanishedKeys(Task& task, KeyTable& table) {
   return dropped > 0;
 }
 
+// Notes the listed keys that the pass has overwritten without reading them, because that would
+// bring back a key that was deleted. Returns whether there were any.
+bool NoteOverwrittenKeys(Task& task, KeyTable& table) {
+  bool has_noted = false;
+  ForEachListedPage(task, [&](uint32_t database, const std::vector<Reply>& names) {
+    for (const Reply& name : names) {
+      const auto found = table.slots().find(StoredName(database, name.text));
+      if (found == table.slots().end()) continue;
+      KeyTable::Slot& slot = found->second;
+      if (!slot.is_changed() || slot.known != Extent::kNothing) continue;
+      table.NeedOverwritten(slot);
+      has_noted = true;
+    }
+  });
+  return has_noted;
+}
+
 // Whether the pass deletes every key that the task has listed, and writes nothing else.
 bool DeletesAllListedKeys(Task& task, KeyTable& table) {
   absl::flat_hash_set<std::string> listed;
@@ -80,12 +97,13 @@ bool OnlyListsOnce(const Task& task, const KeyTable& table) {
 }
 
 Refusal TooManyListedKeys() {
-  return {.reason = Reason::kValueTooLarge,
-          .message = fmt::format(
-              "the script writes after listing more than {} keys or {} ranges, which cannot be "
-              "done atomically; nothing was written: begin the pattern with a longer prefix, or "
-              "let each call SCAN a part of the keys and return its cursor",
-              node::kMaxCheckedKeys, node::kMaxRanges)};
+  return {
+      .reason = Reason::kValueTooLarge,
+      .message = fmt::format(
+          "the script lists keys and then writes, but more than {} keys begin like its patterns, "
+          "or these need more than {} ranges; nothing was written: put more text before the "
+          "first wildcard, or let each call SCAN a part of the keys and return its cursor",
+          node::kMaxCheckedKeys, node::kMaxRanges)};
 }
 
 }  // namespace
@@ -100,11 +118,14 @@ bool Round::MayRelyOnListings() {
   if (has_dropped_keys) task.listed_ranges->MarkChanged();
   const std::optional<RangeChecking> checking = RangeCheckingFor(task);
   if (checking == RangeChecking::kChecked && task.listed_ranges->has_changed()) {
-    OnRangeConflict();
+    OnRangeConflict(/*writes=*/HasEffects());
   } else if (has_dropped_keys) {
     RunPass();
   } else if (!checking) {
     OnRefused(TooManyListedKeys());
+  } else if (checking != RangeChecking::kChecked && HasEffects() &&
+             NoteOverwrittenKeys(task, table_)) {
+    ReadNotedKeys();
   } else {
     attempt_->range_checking = *checking;
     return true;
@@ -116,8 +137,7 @@ bool Round::MayRelyOnListings() {
 std::optional<RangeChecking> Round::RangeCheckingFor(Task& task) {
   const Pass& pass = *attempt_->pass;
   const ListedRanges& ranges = *task.listed_ranges;
-  const bool publishes = !pass.effects.messages.empty();
-  const bool writes = publishes || table_.HasWrites();
+  const bool writes = HasEffects();
   if (ranges.checks().empty() && !ranges.is_too_large()) return RangeChecking::kNotNeeded;
   if (!writes && OnlyListsOnce(task, table_)) return RangeChecking::kNotNeeded;
   // Below feature level 11, a node could not read this commit's note after a crash and a rollback.
@@ -130,7 +150,7 @@ std::optional<RangeChecking> Round::RangeCheckingFor(Task& task) {
   // No write may depend on the absence of a key. If all listed keys are deleted, one that the
   // listing has missed is like one that was written just afterwards.
   const bool may_skip = !writes || !pass.outcomes.front().has_whole_listing ||
-                        (!publishes && DeletesAllListedKeys(task, table_));
+                        (pass.effects.messages.empty() && DeletesAllListedKeys(task, table_));
   if (ranges.is_too_large()) {
     return may_skip ? std::optional(RangeChecking::kSkippedForSize) : std::nullopt;
   }
@@ -148,11 +168,11 @@ void Round::CheckRangesAndDeliver() {
 
 void Round::OnRangesChecked(node::Result result) {
   if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
-  std::get<node::RangesRead>(result).failed_start ? OnRangeConflict() : Deliver();
+  std::get<node::RangesRead>(result).failed_start ? OnRangeConflict(/*writes=*/false) : Deliver();
 }
 
 // The round ends without a reply, so the session runs the task's walks and a new round.
-void Round::OnRangeConflict() {
+void Round::OnRangeConflict(bool writes) {
   ++context_.counts.conflicts;
   Task& task = *plan_.tasks.front();
   if (++task.range_conflicts >= kMaxRangeConflicts) {
@@ -160,9 +180,13 @@ void Round::OnRangeConflict() {
                       .message = "the keys that the script lists kept changing or expiring; "
                                  "not written: try again, or list fewer keys"});
   }
-  // Other tasks that list the ranges wait for their turn. Plain writers only wait if they must.
-  task.range_reservation = std::make_unique<RangeReservation>(RangeReservation{
-      .ranges = task.listed_ranges->JoinedRanges(), .excludes_writers = task.range_conflicts > 1});
+  // Other tasks that list the ranges wait for their turn. Plain writers only wait if they must, and
+  // nobody waits for a reader.
+  if (writes) {
+    task.range_reservation = std::make_unique<RangeReservation>(
+        RangeReservation{.ranges = task.listed_ranges->JoinedRanges(),
+                         .excludes_writers = task.range_conflicts > 1});
+  }
   staging_.Discard();
   reservation_.Release();
   End();

@@ -45,6 +45,8 @@ void Scheduler::Run(Group group) {
 // An owner takes any number of puts of one key per commit, so a lone put waits only if it would
 // make a round lose.
 bool Scheduler::NeedsTurn(const Group& group) const {
+  // The round that has its key may itself be waiting for this reservation to end.
+  if (group.tasks.front()->range_reservation != nullptr) return false;
   const auto writes = [](const Task* task) { return task->has(kWrites); };
   if (std::ranges::none_of(group.tasks, writes)) return false;
   const Task& first = *group.tasks.front();

@@ -15,6 +15,7 @@
 #include "common/collection_format.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/scan_options.h"
+#include "server/resp/rounds/reservation.h"
 #include "server/resp/session/database_scan.h"
 #include "server/resp/session/flush.h"
 #include "server/resp/session/walk_snapshot.h"
@@ -48,6 +49,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
                  [self = shared_from_this()](const node::Result& result) {
                    if (const auto* granted = std::get_if<node::Values>(&result)) {
                      self->task_.range_reservation->id = granted->reservation;
+                     self->reservation_.Adopt(*self->task_.range_reservation);
+                     self->reservation_.OnAttempt(self->backend_.Now());
                    }
                    self->StartNext();
                  });
@@ -150,6 +153,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (request_.partition && !backend_.cluster().is_known()) {
       return Fail(ClusterIsUnknown());
     }
+    reservation_.RenewIfDue();
     request_.accepts_parts = true;
     auto scan = node::MakeScan(request_);
     if (const auto* refusal = std::get_if<Refusal>(&scan)) return Fail(*refusal);
@@ -180,6 +184,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
       task_.walked.push_back(std::move(reply));
       return StartNext();
     }
+    reservation_.Release();
     task_.reply = is_queued && !IsOutage(reply) ? ExecAborted(": " + reply.text) : std::move(reply);
     ended_();
   }
@@ -407,6 +412,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
   size_t listed_ = 0;  // The listings that have begun.
   uint32_t database_ = 0;
   WalkSnapshot snapshot_{backend_};
+  // Of the task's ranges. Its round takes it over, unless a walk fails.
+  Reservation reservation_{backend_};
   node::ScanRequest request_;
   ScanOptions options_{.match = {}};
   Reply found_;

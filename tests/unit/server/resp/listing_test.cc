@@ -308,6 +308,18 @@ TEST_F(ListingTest, AScriptThatOnlyReadsSeesItsListingAndItsKeysAtOneMoment) {
   }
 }
 
+TEST_F(ListingTest, PartOfAScanDoesNotBringBackAKeyThatWasDeleted) {
+  Fill("t:", 1500);
+  const std::string first_key = Say(Script("return redis.call('scan', 0)[2][1]"));
+  const std::string key = first_key.substr(first_key.find(' ') + 1);
+  BeforeCommits(1, [&](int) { backend_.keys.erase(key); });
+  EXPECT_EQ(Say(Script("for _, key in ipairs(redis.call('scan', 0)[2]) do "
+                       "redis.call('set', key, 0) end return 1")),
+            ":1");
+  EXPECT_FALSE(backend_.keys.contains(key));
+  EXPECT_EQ(backend_.keys.size(), 1499U);
+}
+
 TEST_F(ListingTest, DeletingAKeyThatWasNotListedIsChecked) {
   Say("SET dir v");
   PutBeforeCommit("dir/file");
@@ -371,6 +383,15 @@ TEST_F(ListingTest, AfterAConflictAScriptTakesItsTurnAndThenKeepsWritersWaiting)
   BeforeCommits(2, [this](int left) { backend_.Put("t:" + std::to_string(left), "v"); });
   EXPECT_EQ(Say(StoreCount("t:*")), ":2");
   EXPECT_THAT(range_reservations_, ElementsAre("turn", "release", "exclude", "release"));
+}
+
+TEST_F(ListingTest, AScriptThatOnlyReadsReservesNothing) {
+  int writes = 0;
+  before_scan_ = [&] { backend_.Put("t:" + std::to_string(++writes), "v"); };
+  EXPECT_THAT(Say(Script("return #redis.call('keys', 't:*') + #redis.call('keys', 'u:*')")),
+              ::testing::StartsWith(":"));
+  EXPECT_EQ(counts().conflicts, 3U);
+  EXPECT_THAT(range_reservations_, IsEmpty());
 }
 
 TEST_F(ListingTest, AScriptWhoseRangeKeepsChangingWritesNothing) {
