@@ -200,6 +200,7 @@ TEST_F(PromoteTest, APromotionThatHasCutAnUpdateShortIsNoSuccess) {
   Standby standby = at_target_.GetStatus()->standbys.at(0);
   standby.is_promoted = true;
   ASSERT_TRUE(client::Admin(at_target_).SetStandby(standby).ok());
+  ASSERT_TRUE(Eventually([&] { return at_target_.GetStatus()->standbys.at(0).is_promoted; }));
 
   Finished repeated;
   ASSERT_TRUE(Eventually([&] {
