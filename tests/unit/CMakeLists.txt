@@ -65,6 +65,9 @@ kvd_unit_test(consensus_test EXCEPTIONS
   DEPS kvd::heartbeat kvd::raft kvd::ring kvd::topology kvd_broken_rule rapidcheck_gtest)
 target_compile_definitions(consensus_test
   PRIVATE KVD_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/server/raft/scenarios")
+# RapidCheck uses std::aligned_storage, which C++23 deprecates. clang warns of that in its templates.
+target_compile_options(consensus_test
+  PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 kvd_link_first(consensus_test ring raft topology)
 
 # Appends to a log until it is killed: see segment_log_crash_test.cc.
