@@ -35,7 +35,8 @@ class Queue {
     const auto ready = [this] { return !items_.empty() || closed_; };
     if (deadline == Instant::max()) {
       changed_.wait(lock, ready);
-    } else {
+    } else if (deadline > Instant{}) {
+      // The standard library subtracts the present time, which would overflow for Instant::min().
       changed_.wait_until(lock, std::chrono::steady_clock::time_point(deadline.time_since_epoch()),
                           ready);
     }
