@@ -35,6 +35,10 @@ struct Command {
   // In a request, never in the log: the keys of `mutation` may be in several partitions.
   bool is_transaction = false;
 
+  // In a request, never in the log: the write may use the space that a full disk keeps free. Only
+  // the Redis port sets this, for a write that the credit of pops has paid for.
+  bool uses_reserve = false;
+
   // In a request, never in the log: the revision of the access policy that has allowed it. 0: its
   // client needs no rights.
   uint32_t access_revision = 0;

@@ -12,7 +12,8 @@ kvd_module(server/resp
     pubsub/audience.cc pubsub/broker.cc pubsub/keyspace_events.cc pubsub/roster.cc
     rounds/changed_pages.cc rounds/commit.cc rounds/delivery.cc rounds/drafts.cc
     rounds/frozen_keys.cc rounds/group_commit.cc rounds/key_reader.cc rounds/long_reply.cc
-    rounds/page_reader.cc rounds/pass.cc rounds/put_backs.cc rounds/recent_commits.cc
+    rounds/page_reader.cc rounds/pass.cc rounds/pop_credit.cc rounds/put_backs.cc
+    rounds/recent_commits.cc
     rounds/recurring_keys.cc rounds/reservation.cc rounds/round.cc rounds/round_commit.cc
     rounds/round_execute.cc rounds/round_listings.cc rounds/scheduler.cc rounds/settler.cc
     rounds/staging.cc

@@ -94,6 +94,18 @@ class TinyPagesTest(LargeCase):
         self.assertEqual([self.say("ltrim spare 50 -50"), self.say("del spare")], ["OK", 1])
         self.await_no_stray_part()
 
+    def test_a_full_disk_takes_the_copy_of_a_job_that_was_just_popped(self):
+        job = b"j" * 5000
+        self.client("rpush", "jobs", job)
+        self.addCleanup(self.restart)
+        self.restart("storage: { min_free: 1024GiB }")
+        await_that("the disk is full", lambda: self.say("set plain 1") != "OK")
+        self.assertEqual(self.client("brpop", "jobs", 1), [b"jobs", job])
+        stored = self.connect().pipeline(("multi",), ("zadd", "unacked_index", 1, "tag"),
+                                         ("hset", "unacked", "tag", job), ("exec",))
+        self.assertEqual(stored[-1], [1, 1])
+        self.assert_error(self.client("rpush", "jobs", job), "DISK_FULL")
+
     def test_an_element_above_its_limit_names_the_limit_and_changes_nothing(self):
         for add, _, _ in TYPES.values():
             words = add.replace("#", "1000").split()[:-1]

@@ -188,6 +188,9 @@ struct Errand {
   // versions as `if_version`.
   partition::Mutation items = {};
 
+  // For a Prepare, this is Command::uses_reserve of its transaction.
+  bool uses_reserve = false;
+
   friend bool operator==(const Errand&, const Errand&) = default;
 };
 

@@ -33,6 +33,12 @@ bool DiscardsDraft(const KeyWrite& write) {
   return edit && edit->draft != 0 && edit->parts.empty();
 }
 
+bool UsesReserve(const Operation& operation) {
+  if (const auto* errand = std::get_if<Errand>(&operation)) return errand->uses_reserve;
+  const auto* command = std::get_if<Command>(&operation);
+  return command != nullptr && command->uses_reserve;
+}
+
 // Deletes need none, and neither do patches and edits that together do not grow their partition.
 // But the old values stay until a compaction, so large ones need space once no room is left for
 // that.
@@ -48,6 +54,11 @@ bool NeedsSpace(const Operation& operation, const Headroom& headroom) {
     all = {all.before + sizes->before, all.after + sizes->after};
   }
   return all.after > all.before || (headroom.takes_up_to == 0U && all.after > kNextToNothing);
+}
+
+// The reserve is for writes only while it still has room for a compaction.
+bool IsFullFor(const Operation& operation, const Headroom& headroom) {
+  return headroom.full && (!UsesReserve(operation) || headroom.takes_up_to == 0U);
 }
 
 Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
@@ -91,7 +102,8 @@ bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk,
 }
 
 bool DiskSpace::LacksSpaceFor(const Request& request) const {
-  return headroom_.full && !request.is_system() && NeedsSpace(request.operation, headroom_);
+  return IsFullFor(request.operation, headroom_) && !request.is_system() &&
+         NeedsSpace(request.operation, headroom_);
 }
 
 // Owners learn of the free space only with the next heartbeat, and a small disk fills faster than
@@ -105,7 +117,7 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
   if (!headroom_.full && !spares_) return std::nullopt;
   if (request.is_system() || !NeedsSpace(request.operation, headroom_)) return std::nullopt;
   const PartitionId partition = request.partition;
-  if (headroom_.full) {
+  if (IsFullFor(request.operation, headroom_)) {
     const std::string& self = context_.card.name;
     return DiskFull(
         partition, self,
@@ -117,7 +129,10 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
   }
   const LocalReplica& replica = *replicas_->Get(partition);
   const auto is_up = [&](NodeId id) { return !peers_->IsDown(id, now); };
-  const auto has_space = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
+  const auto has_space = [&](NodeId id) {
+    const Takes takes = TakesOf(partition, id);
+    return takes == Takes::kAll || (takes == Takes::kNeeded && UsesReserve(request.operation));
+  };
   const auto counts = [&](NodeId id) { return is_up(id) && has_space(id); };
   if (replica.HasMajority(counts)) return std::nullopt;
   if (!replica.HasMajority(is_up)) return std::nullopt;  // Full disks are not the cause.

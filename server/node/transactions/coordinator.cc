@@ -186,7 +186,8 @@ void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
   running->second.CheckState(State::kPreparing);
   const bool is_new = running->second.partitions.insert(partition).second;
   KVD_CHECK(is_new, fmt::format("an attempt prepares partition {} once", partition.value));
-  shard_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items)},
+  shard_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items),
+               std::get<Command>(request.operation).uses_reserve},
               shard_.DeadlineOfErrands(request), [this, attempt, partition](ErrandReply&& vote) {
                 OnVote(attempt, partition, std::move(vote));
               });

@@ -36,6 +36,9 @@ enum Flag : Flags {
   kOfSentinel = 1U << 24U,       // The port at sentinel_listen has it too.
   kStoresArguments = 1U << 25U,  // It may store the words after its key as elements.
   kPops = 1U << 26U,  // It takes an element out of a queue. Commands with kBlocks may do so too.
+
+  // A full disk takes it if the port has enough credit from pops; see rounds/pop_credit.h.
+  kSpendsPopCredit = 1U << 27U,
 };
 inline constexpr Flags kOverwrites = kWrites;
 inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;

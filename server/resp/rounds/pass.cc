@@ -87,6 +87,7 @@ class PassRunner {
     pass_.moves_elements = true;
     if (state.pop == nullptr) return;
     outcome.pop = std::move(state.pop);
+    outcome.popped_bytes = outcome.pop->bytes();
     outcome.pop->is_reversible = task.kind == Task::Kind::kCall && !task.has(kRunsScript);
     if (!outcome.pop->is_reversible) outcome.pop->undo.resize(2);  // The log needs only the key.
   }

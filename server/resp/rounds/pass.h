@@ -45,6 +45,8 @@ struct Pass {
     std::unique_ptr<Pop> pop = nullptr;
     std::vector<std::string_view> found = {};    // The undeclared keys that its scripts have read.
     std::vector<std::string> mass_deleted = {};  // As in Task.
+    // The size of `pop` with its elements, which it keeps only if it is reversible.
+    uint64_t popped_bytes = 0;
   };
 
   [[nodiscard]] static Pass Run(KeyTable& table, const Input& input);

@@ -210,6 +210,10 @@ void Round::OnRefused(const Refusal& refusal) {
     const bool is_shut_out = refusal.metadata.contains(node::kLargeWrite);
     if (is_shut_out ? WaitForLargeWrite(pause) : TryAgainAfter(pause)) return;
   }
+  if (refusal.reason == Reason::kDiskFull && !uses_reserve_ && !plan_.is_shared) {
+    uses_reserve_ = context_.credit.TrySpend(plan_.tasks, backend_.Now());
+    if (uses_reserve_ && TryAgainAfter(Duration::zero())) return;
+  }
   if (refusal.reason != Reason::kOutcomeUnknown) staging_.Discard();
   report_.is_refused = true;
   reservation_.Release();
@@ -228,6 +232,8 @@ void Round::Deliver() {
   for (const size_t line : attempt_->pass->drained) plan_.lines[line].is_drained = true;
   if (attempt_->pass->moves_elements) context_.notes.BeforeDelivery(MovesOf(*attempt_->pass));
   for (Pass::Outcome& outcome : attempt_->pass->outcomes) {
+    if (outcome.pop != nullptr)
+      context_.credit.Earn(*outcome.pop, outcome.popped_bytes, backend_.Now());
     context_.recurring.Learn(*outcome.task, std::move(outcome.found));
     DeliverOutcome(std::move(outcome), attempt_->began);
   }

@@ -28,6 +28,7 @@
 #include "server/resp/rounds/page_reader.h"
 #include "server/resp/rounds/pass.h"
 #include "server/resp/rounds/phase.h"
+#include "server/resp/rounds/pop_credit.h"
 #include "server/resp/rounds/recent_commits.h"
 #include "server/resp/rounds/recurring_keys.h"
 #include "server/resp/rounds/reservation.h"
@@ -72,6 +73,7 @@ class Round : public std::enable_shared_from_this<Round> {
     RecentCommits recent{backend};
     PageReader pages{backend};
     RecurringKeys recurring = {};
+    PopCredit credit = {};
     Counts counts = {};
     uint64_t last_micros = 0;                     // The latest time that TIME may have told.
     std::map<uint64_t, uint32_t> offloaded = {};  // The passes at workers, by user and script.
@@ -196,6 +198,8 @@ class Round : public std::enable_shared_from_this<Round> {
   uint32_t early_releases_ = 0;
   bool is_slow_ = false;
   bool has_met_large_write_ = false;  // Whose commit may then lock the keys for long.
+  // The disk is full, and the credit of pops has paid for this round's writes.
+  bool uses_reserve_ = false;
   Report report_;
   std::vector<std::string_view> reads_;  // A retry also reads the keys that were found so far.
   RoundPhase phase_ = RoundPhase::kExecuting;

@@ -137,7 +137,8 @@ void Round::SendOrStage(std::vector<node::KeyWrite> items) {
   if (plan_.is_shared) return Dissolve();
   AllowTimeFor(std::get<Staging::NeedsDrafts>(plan).page_bytes);
   MakeFirm();
-  staging_.Run(attempt_->access_revision, Await(RoundPhase::kStaging, &Round::OnStaged));
+  staging_.Run(attempt_->access_revision, uses_reserve_,
+               Await(RoundPhase::kStaging, &Round::OnStaged));
 }
 
 void Round::OnStaged(Staging::Outcome outcome) {
@@ -163,6 +164,7 @@ void Round::Send(std::vector<node::KeyWrite> items) {
     ranges = plan_.tasks.front()->listed_ranges->checks();
   }
   node::Command command = CommandOf(std::move(items), reservation_.id(), std::move(ranges));
+  command.uses_reserve = uses_reserve_;
   if (!attempt_->pass->moves_elements) return Write(std::move(command), std::move(then));
   command.access_revision = attempt_->access_revision;
   context_.settler.Commit(std::move(command), MovesOf(*attempt_->pass),

@@ -25,8 +25,9 @@ std::variant<Staging::Fits, Staging::NeedsDrafts> Staging::Plan(
 }
 
 // The read that reserves also finds a conflict before any page is sent in vain.
-void Staging::Run(uint32_t access_revision, Done done) {
+void Staging::Run(uint32_t access_revision, bool uses_reserve, Done done) {
   access_revision_ = access_revision;
+  uses_reserve_ = uses_reserve;
   checked_.clear();
   for (const node::KeyWrite& item : drafts_->items()) {
     if (item.if_version) checked_.push_back(table_.At(item.key).key);
@@ -67,6 +68,7 @@ void Staging::WriteDraft(Done done) {
   if (!write) return done(drafts_->TakeItems());
   node::Command command{.mutation = *std::move(write)};
   command.access_revision = access_revision_;
+  command.uses_reserve = uses_reserve_;
   backend_.Ask(std::nullopt, std::move(command),
                [this, done = std::move(done)](const node::Result& result) mutable {
                  OnDraftWritten(result, std::move(done));

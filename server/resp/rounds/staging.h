@@ -39,8 +39,8 @@ class Staging {
   [[nodiscard]] std::variant<Fits, NeedsDrafts> Plan(Items& items,
                                                      std::vector<KeyTable::Tree>& trees);
 
-  // `done` must keep this object alive.
-  void Run(uint32_t access_revision, Done done);
+  // The first two arguments are as in node::Command. `done` must keep this object alive.
+  void Run(uint32_t access_revision, bool uses_reserve, Done done);
 
   // Frees the drafts, if there are any. REQUIRES: their commit has not happened.
   void Discard();
@@ -57,6 +57,7 @@ class Staging {
   Reservation& reservation_;
   uint32_t attempts_ = 0;  // That have written drafts.
   uint32_t access_revision_ = 0;
+  bool uses_reserve_ = false;
   std::unique_ptr<Drafts> drafts_;
   std::vector<std::string_view> checked_;  // The keys that are reserved for the drafts.
 };

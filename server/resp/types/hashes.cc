@@ -51,9 +51,9 @@ Reply HStrLen(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kHashCommands = {
-    Command{"hset", -4, kOneKey, kAddsElements, HSet<true>},
-    Command{"hmset", -4, kOneKey, kAddsElements, HSet<false>},
-    Command{"hsetnx", 4, kOneKey, kAddsElements, HSetNx},
+    Command{"hset", -4, kOneKey, kAddsElements | kSpendsPopCredit, HSet<true>},
+    Command{"hmset", -4, kOneKey, kAddsElements | kSpendsPopCredit, HSet<false>},
+    Command{"hsetnx", 4, kOneKey, kAddsElements | kSpendsPopCredit, HSetNx},
     Command{"hgetall", 2, kOneKey, kReads, HList<true, true>},
     Command{"hkeys", 2, kOneKey, kReads, HList<true, false>},
     Command{"hvals", 2, kOneKey, kReads, HList<false, true>},

@@ -108,7 +108,7 @@ Reply ZRank(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kSortedSetCommands = {
-    Command{"zadd", -4, kOneKey, kAddsElements, ZAdd<false>},
+    Command{"zadd", -4, kOneKey, kAddsElements | kSpendsPopCredit, ZAdd<false>},
     Command{"zincrby", 4, kOneKey, kAddsElements, ZAdd<true>},
     Command{"zrank", -3, kOneKey, kReads, ZRank<Side::kFront>},
     Command{"zrevrank", -3, kOneKey, kReads, ZRank<Side::kBack>},

@@ -59,6 +59,7 @@ struct WriteOperation {
   void operator()(node::GetParts& get) const { WriteParts(get, *out.mutable_get_parts()); }
   void operator()(node::CountReplicas& count) const { out.set_count_replicas_at(count.index); }
   void operator()(node::Errand& errand) const {
+    out.set_uses_reserve(errand.uses_reserve);
     WriteErrand(std::move(errand), *out.mutable_errand());
   }
   void operator()(node::Scan&) const { KVD_UNREACHABLE("only the parts of a scan are forwarded"); }
@@ -74,6 +75,7 @@ struct WriteOperation {
   void operator()(node::Command& command) const {
     out.set_access_revision(command.access_revision);
     out.set_copy_id(command.copy_id);
+    out.set_uses_reserve(command.uses_reserve);
     for (const node::RangeCheck& check : command.ranges)
       out.add_range_checks(node::EncodeStamp(check));
     if (!HasPatchOrEdit(command.mutation)) return Write(std::move(command), *out.mutable_request());
@@ -193,11 +195,15 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
   if (command != nullptr) {
     command->access_revision = in.access_revision();
     command->copy_id = in.copy_id();
+    command->uses_reserve = in.uses_reserve();
     for (const std::string& stamp : in.range_checks()) {
       auto check = node::DecodeStamp(stamp);
       if (!check || !command->is_transaction) return std::nullopt;
       command->ranges.push_back(*std::move(check));
     }
+  }
+  if (auto* errand = std::get_if<node::Errand>(&*operation)) {
+    errand->uses_reserve = in.uses_reserve();
   }
   if (auto* get = std::get_if<node::Get>(&*operation)) get->cached = in.cached_version();
   return node::Forward{.id = in.id(),

@@ -117,6 +117,22 @@ TEST_F(CommitTest, AFullDiskRefusesPutsAndLetsDeletionsPass) {
   EXPECT_EQ(world_.InTime(ReadBoth()), "values - -");
 }
 
+TEST_F(CommitTest, ATransactionMayUseTheReserveOfFullDisksWhileTheyCanCompact) {
+  const Command paid{.mutation = partition::Mutation({Set(a_, "new"), Set(b_, "new")}),
+                     .is_transaction = true,
+                     .uses_reserve = true};
+  for (const NodeId node : world_.nodes()) world_.SetDiskFull(node, true);
+  world_.Pass(1s);
+  ExpectWritten(world_.Call(kN3, paid));
+  for (const NodeId node : world_.nodes())
+    world_.SetHeadroom(node, {.full = true, .takes_up_to = 0});
+  world_.Pass(1s);
+  EXPECT_THAT(world_.InTime(world_.Call(kN3, paid)), StartsWith("DISK_FULL"));
+  world_.SetDiskFull(kN1, false);
+  world_.Pass(1s);
+  EXPECT_THAT(world_.InTime(world_.Call(kN3, paid)), StartsWith("DISK_FULL"));
+}
+
 TEST_F(CommitTest, TooManyKeysOrBytesAndAKeyTwiceAreRefused) {
   EXPECT_THAT(world_.InTime(Transact({Set(a_, ""), Set(b_, ""), Set(a_, "")})),
               HasSubstr("key \"" + a_ + "\" is twice in the transaction"));
