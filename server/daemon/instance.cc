@@ -322,7 +322,13 @@ void Instance::NotifyReady() {
     logger_.Write(
         WarningLine("the service manager does not learn that kvd is ready: " + Message(said)));
   }
-  watchdog_.emplace(PartsOf(*runtime_)).Start(manager_);
+  std::vector<Watchdog::Part> parts = PartsOf(*runtime_);
+  if (resp_ != nullptr) {
+    parts.push_back({"the Redis port", [&port = *resp_](Watchdog::Answer answer) {
+                       port.InNextTurn([answer = std::move(answer)] { answer({}); });
+                     }});
+  }
+  watchdog_.emplace(std::move(parts)).Start(manager_);
 }
 
 void Instance::StartDraining() {

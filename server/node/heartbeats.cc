@@ -125,27 +125,28 @@ Load Heartbeats::LoadAt(Instant now) const {
   const topology::Disk& disk = disk_.disk();
   const topology::Topology* stored = context_.topology;
   const std::string_view stall_cause = stalls_.ReportedCause(now);
-  return {.keys = replicas_ ? replicas_->CountKeys() : 0,
-          .disk_bytes = disk_.used_bytes(),
-          .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
-          .disk_stalled = !stall_cause.empty(),
-          .uptime = now - started_at_,
-          .version = ReleaseVersion(),
-          .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
-          .disk_capacity_bytes = disk.capacity_bytes,
-          .disk_full = disk_.headroom().full,
-          .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
-          .damaged = damage_.is_found(),
-          .wall_clock_ahead = clocks_.WallClockLead(),
-          .locks = locks_.Load(),
-          .configured = AsReported(configured_, context_),
-          .damage = damage_.Report(),
-          .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
-          .sentinel = sentinel_,
-          .standby_revision = stored != nullptr ? stored->standbys.revision : 0,
-          .stall_cause = std::string(stall_cause),
-          .incidents = context_.shard.is_first() ? incidents_.Report(now) : std::vector<Incident>{},
-          .slowness = slowness_.verdict()};
+  return {
+      .keys = replicas_ ? replicas_->CountKeys() : 0,
+      .disk_bytes = disk_.used_bytes(),
+      .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
+      .disk_stalled = !stall_cause.empty(),
+      .uptime = now - started_at_,
+      .version = ReleaseVersion(),
+      .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
+      .disk_capacity_bytes = disk.capacity_bytes,
+      .disk_full = disk_.headroom().full,
+      .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
+      .damaged = damage_.is_found(),
+      .wall_clock_ahead = clocks_.WallClockLead(),
+      .locks = locks_.Load(),
+      .configured = AsReported(configured_, context_),
+      .damage = damage_.Report(),
+      .catch_up_bytes_per_second = catch_up_.BytesPerSecond(),
+      .sentinel = now < sentinel_ends_at_ ? sentinel_ : SentinelReport{.epoch = sentinel_.epoch},
+      .standby_revision = stored != nullptr ? stored->standbys.revision : 0,
+      .stall_cause = std::string(stall_cause),
+      .incidents = context_.shard.is_first() ? incidents_.Report(now) : std::vector<Incident>{},
+      .slowness = slowness_.verdict()};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

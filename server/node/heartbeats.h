@@ -60,7 +60,10 @@ class Heartbeats {
   void SendTo(NodeId peer, Instant now);
 
   void SetConfigured(const Configured& configured) { configured_ = configured; }
-  void SetSentinel(const SentinelReport& sentinel) { sentinel_ = sentinel; }
+  void SetSentinel(const SentinelReport& sentinel, Instant now) {
+    sentinel_ = sentinel;
+    sentinel_ends_at_ = now + SentinelReport::kLifetime;
+  }
 
   // The state that this shard reports in heartbeats. Only shard 0 fills in Load::lag.
   [[nodiscard]] Load LoadAt(Instant now) const;
@@ -92,6 +95,7 @@ class Heartbeats {
   SlownessDetector& slowness_;
   Configured configured_;
   SentinelReport sentinel_;
+  Instant sentinel_ends_at_ = Instant::min();
   ProgressMeter catch_up_;    // Of this node's own lag.
   Heartbeat common_;          // The fields that are the same for all peers, as last sent.
   uint64_t led_changes_ = 0;  // LedGroups::changes() plus the epoch, at the last heartbeat.

@@ -437,8 +437,8 @@ void Node::SetConfigured(const Configured& configured) {
   parts_->heartbeats.SetConfigured(configured);
 }
 
-void Node::SetSentinel(const SentinelReport& sentinel) {
-  parts_->heartbeats.SetSentinel(sentinel);
+void Node::SetSentinel(const SentinelReport& sentinel, Instant now) {
+  parts_->heartbeats.SetSentinel(sentinel, now);
 }
 
 void Node::SetLimits(const RequestLimits& limits) {

@@ -143,7 +143,7 @@ class Node {
 
   // Sets what heartbeats report of this node's cluster file, and of its Redis port.
   void SetConfigured(const Configured& configured);
-  void SetSentinel(const SentinelReport& sentinel);
+  void SetSentinel(const SentinelReport& sentinel, Instant now);
 
   // StartDraining() hands over all leaderships and notifies the peers at once. StopAccepting()
   // refuses new requests. GiveUp() answers all requests in flight as if they had timed out.

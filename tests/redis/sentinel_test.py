@@ -1,7 +1,12 @@
 #!/usr/bin/env -S sh -c 'exec "${0%/*}/../python" "$0" "$@"'
 """What the nodes say as Sentinels, while one of them is lost and returns."""
 
-from harness import Client, Error, answers, await_that
+import contextlib
+import ctypes
+import os
+from pathlib import Path
+
+from harness import Client, Error, answers, await_that, fetch
 from harness.fixtures import ClusterCase, main
 from network import SentinelCluster
 
@@ -65,6 +70,38 @@ class SharedMasterTest(SentinelCase):
                     self.assertIn(self.successor(listener, lost), others)
                 master = self.agreed_master(others)
             self.assertEqual(self.agreed_master(nodes), master)
+
+    @contextlib.contextmanager
+    def hanging_port(self, node):
+        """Holds the port's thread as a debugger would, while all other threads go on."""
+        seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
+        tasks = Path(f"/proc/{self.cluster.pid(node)}/task").iterdir()
+        thread = min(int(each.name) for each in tasks
+                     if (each / "comm").read_text() == "kvd-resp\n")
+
+        def ptrace(request):
+            return ctypes.CDLL(None).ptrace(*map(ctypes.c_long, (request, thread, 0, 0)))
+
+        if ptrace(seize) != 0:
+            self.skipTest("this machine does not allow ptrace")
+        ptrace(interrupt)
+        os.waitpid(thread, any_thread)
+        try:
+            yield
+        finally:
+            ptrace(detach)
+
+    def test_a_master_whose_port_hangs_is_replaced_and_is_not_ready(self):
+        lost = self.agreed_master(set(self.NODES))
+        others = set(self.NODES) - {lost}
+        listeners = [self.listen(node) for node in others]
+        with self.hanging_port(lost):
+            for listener in listeners:
+                self.assertIn(self.successor(listener, lost), others)
+            await_that("it is not ready", lambda: not fetch(self.cluster.http(lost), "/readyz"))
+            self.assertTrue(fetch(self.cluster.http(lost), "/livez"))
+        await_that("all nodes are ready", self.cluster.is_ready)
+        self.assertIn(self.agreed_master(set(self.NODES)), others)
 
     def greet_as_dotnet(self, address, mode):
         """What StackExchange.Redis sends first, with its check of the server's kind."""

@@ -21,6 +21,12 @@ bool MayLackSoundMajority(const node::ClusterView& view) {
   return damaged > 0 && 2 * damaged >= view.replication;
 }
 
+Check CheckRedisPort(Duration silence) {
+  if (silence < node::SentinelReport::kLifetime) return {"redis"};
+  return {"redis", fmt::format("the port's thread has not run for {} ms; restart the node",
+                               Milliseconds(silence))};
+}
+
 }  // namespace
 
 std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout) {
@@ -33,7 +39,9 @@ std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration tim
 
 std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts, Duration timeout) {
   std::vector<Check> checks = CheckLife(facts, timeout);
-  if (facts) std::ranges::move(node::CheckReadiness(facts->view), std::back_inserter(checks));
+  if (!facts) return checks;
+  std::ranges::move(node::CheckReadiness(facts->view), std::back_inserter(checks));
+  if (facts->redis_silence) checks.push_back(CheckRedisPort(*facts->redis_silence));
   return checks;
 }
 
@@ -44,7 +52,7 @@ std::vector<Check> CheckService(const std::optional<NodeFacts>& facts, Duration 
   std::erase_if(checks, [&](const Check& check) {
     if (check.name == "owners") return reaches_an_owner;
     return check.name != "node" && check.name != "member" && check.name != "serving" &&
-           check.name != "disk";
+           check.name != "disk" && check.name != "redis";
   });
   return checks;
 }

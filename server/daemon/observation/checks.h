@@ -21,13 +21,13 @@ using node::Check;
 [[nodiscard]] std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout);
 
 // The checks that tell a rolling restart whether it may go on to the next node. They are those of
-// CheckLife() and, if that passes, of node::CheckReadiness().
+// CheckLife() and, if that passes, of node::CheckReadiness() and "redis".
 [[nodiscard]] std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts,
                                                 Duration timeout);
 
-// The checks that tell whether clients should be sent here: "node", "member", "serving" and "disk".
-// "owners" is added if no partition owner is reachable. A node that lags or lacks replicas passes,
-// because it can forward operations. A node that has left its cluster fails "member".
+// The checks that tell whether clients should be sent here: "node", "member", "serving", "disk" and
+// "redis". "owners" is added if no partition owner is reachable. A node that lags or lacks replicas
+// passes, because it can forward operations. A node that has left its cluster fails "member".
 [[nodiscard]] std::vector<Check> CheckService(const std::optional<NodeFacts>& facts,
                                               Duration timeout);
 

@@ -27,6 +27,9 @@ struct NodeFacts {
   uint32_t under_replicated = 0;
   node::Counts counts = {};
   std::map<std::pair<topology::JobKind, topology::JobState>, uint32_t> jobs = {};  // Active jobs.
+
+  // How long ago the thread of the Redis port last ran. This is unset if the node has no such port.
+  std::optional<Duration> redis_silence = {};
 };
 
 // Returns the state of a shard and its partitions. Must run on that shard.

@@ -37,18 +37,24 @@ Observation::Observation(const Sources& sources)
                });
              }) {}
 
+std::optional<NodeFacts> Observation::Facts() {
+  std::optional<NodeFacts> facts = Together(probe_.Facts());
+  if (facts && sources_.resp != nullptr) facts->redis_silence = sources_.resp->SinceLastTurn();
+  return facts;
+}
+
 HttpResponse Observation::Answer(const HttpRequest& request) {
   const bool verbose = request.Has("verbose");
   if (request.path == "/metrics") return Metrics();
   if (request.path == "/livez") {
-    return Report("live", CheckLife(Together(probe_.Facts()), probe_.timeout()), verbose);
+    return Report("live", CheckLife(Facts(), probe_.timeout()), verbose);
   }
   if (request.path == "/servez") {
-    return Report("serving", CheckService(Together(probe_.Facts()), probe_.timeout()), verbose);
+    return Report("serving", CheckService(Facts(), probe_.timeout()), verbose);
   }
   if (request.path == "/readyz") {
     const auto check = request.Has("startup") ? CheckStartup : CheckReadiness;
-    return Report("ready", check(Together(probe_.Facts()), probe_.timeout()), verbose);
+    return Report("ready", check(Facts(), probe_.timeout()), verbose);
   }
   return {.code = 404, .body = "there are /metrics, /livez, /servez and /readyz\n"};
 }

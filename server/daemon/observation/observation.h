@@ -5,6 +5,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "common/status.h"
 #include "config/host_port.h"
@@ -44,6 +45,7 @@ class Observation {
  private:
   explicit Observation(const Sources& sources);
 
+  [[nodiscard]] std::optional<NodeFacts> Facts();
   [[nodiscard]] observability::HttpResponse Answer(const observability::HttpRequest& request);
   [[nodiscard]] observability::HttpResponse Metrics();
 

@@ -106,6 +106,9 @@ struct Configured {
 
 // What a node's Redis port tells those of the other nodes; see resp::MasterElection.
 struct SentinelReport {
+  // A port that does not repeat its report within this time hangs, and its addresses are withdrawn.
+  static constexpr Duration kLifetime = std::chrono::seconds(3);
+
   std::string address = {};  // Empty: the port takes no clients, or does not know its address.
   uint64_t epoch = 0;        // In which it last became the master; 0: never.
   std::string sentinel_only_address = {};  // Of its sentinel_listen, or empty.

@@ -81,7 +81,8 @@ Port::Port(Listeners::Addresses at, Options options, gateway::Gateway& gateway,
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       backend_(gateway, runtime, options_.settings, options_.seed, options_.log),
       last_id_(kListenersId),
-      buffer_(Socket::kReadBytes) {
+      buffer_(Socket::kReadBytes),
+      awake_at_(TimeSinceBoot()) {
   KVD_CHECK(epoll_ >= 0, "an epoll instance can be made");
   commons_.accounting.emplace(backend_, gateway.fair_queue(), gateway.activity(), gateway.audit(),
                               [this](auto work) { backend_.Post(std::move(work)); });
@@ -134,6 +135,10 @@ void Port::SetSettings(Settings settings) {
 
 void Port::Renew(const security::Certificates& certificates) {
   backend_.Post([this, certificates] { tls_.emplace(certificates, options_.asks_clients); });
+}
+
+Duration Port::SinceLastTurn() const {
+  return TimeSinceBoot() - awake_at_.load(std::memory_order_relaxed);
 }
 
 void Port::OnTopology(const topology::Topology& topology) {
@@ -198,7 +203,8 @@ void Port::Watch(int fd, uint32_t events, uint64_t id) const {
 // It is called between all steps of the loop, so that many steps do not look like a pause.
 void Port::NoticePause() {
   const Duration now = TimeSinceBoot();
-  const Duration pause = now - std::exchange(awake_at_, now);
+  const Duration pause = now - awake_at_.load(std::memory_order_relaxed);
+  awake_at_.store(now, std::memory_order_relaxed);
   if (pause < Probation::kShortestPause) return;
   OnPause(pause);
   awake_at_ = TimeSinceBoot();
@@ -454,6 +460,7 @@ void Port::Tick() {
                          if (seen)
                            backend_.Post([this, view = std::move(seen->cluster)] { OnView(view); });
                        });
+  if (backend_.settings().is_sentinel()) PostSentinelReport();
   commons_.server.script_store.Tick();
   commons_.server.broker.Tick();
   commons_.scheduler.notes().Shrink();

@@ -15,6 +15,7 @@
 // Threading: its methods are for one other thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -23,6 +24,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -86,6 +88,11 @@ class Port {
   void Renew(const security::Certificates& certificates);
   void AddTo(observability::MetricsPage& page) const;
 
+  // These two show whether the port's thread hangs. It makes a turn at least four times a second.
+  // Both are thread-safe.
+  [[nodiscard]] Duration SinceLastTurn() const;
+  void InNextTurn(absl::AnyInvocable<void()> work) { backend_.Post(std::move(work)); }
+
   // Call it before the node uses `topology`, so that the port knows the cluster as soon as the node
   // serves. The first call also settles the pops of an earlier process. Thread-safe.
   void OnTopology(const topology::Topology& topology);
@@ -147,6 +154,7 @@ class Port {
   // In port_cluster.cc.
   void OnView(const node::ClusterView& view);
   void ElectMaster(const node::ClusterView& view);
+  void PostSentinelReport();
   void ListenAgain();
   void SendClientsAway();
 
@@ -169,7 +177,8 @@ class Port {
   std::vector<char> buffer_;
   uint64_t bytes_ = 0;  // Of all sessions, without their running tasks.
   std::optional<Instant> stop_at_;
-  Duration awake_at_ = {};  // Since the machine has booted.
+  // When the port's thread last ran, as the time since the machine has booted.
+  std::atomic<Duration> awake_at_;
   PortFigures figures_;
   std::thread thread_;
 

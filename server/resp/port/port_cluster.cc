@@ -77,8 +77,14 @@ void Port::ElectMaster(const node::ClusterView& view) {
     options_.log("master",
                  {LogLevel::kInfo, "resp", "this node is now the master for Redis clients", {}});
   }
+  PostSentinelReport();
+}
+
+void Port::PostSentinelReport() {
+  const node::SentinelReport report = commons_.server.election.report();
   for (uint32_t shard = 0; shard < runtime_.shards(); ++shard) {
-    runtime_.Enqueue(shard, [report](node::Node& node, Instant) { node.SetSentinel(report); });
+    runtime_.Enqueue(shard,
+                     [report](node::Node& node, Instant now) { node.SetSentinel(report, now); });
   }
 }
 

@@ -52,6 +52,16 @@ TEST(ChecksTest, AWholeNodeIsReady) {
   EXPECT_THAT(Failing(CheckLife(Whole(), 1s)), IsEmpty());
 }
 
+TEST(ChecksTest, ANodeWhoseRedisPortHangsLivesButGetsNoClients) {
+  NodeFacts facts = Whole();
+  facts.redis_silence = 1s;
+  EXPECT_THAT(NotReady(facts), IsEmpty());
+  facts.redis_silence = 3s;
+  EXPECT_THAT(NotReady(facts), ElementsAre("redis"));
+  EXPECT_THAT(Failing(CheckService(facts, 1s)), ElementsAre("redis"));
+  EXPECT_THAT(Failing(CheckLife(facts, 1s)), IsEmpty());
+}
+
 TEST(ChecksTest, OfANodeThatDoesNotAnswerNothingElseIsSaid) {
   for (const auto& checks : {CheckLife(std::nullopt, 1s), CheckReadiness(std::nullopt, 1s)}) {
     ASSERT_EQ(checks.size(), 1U);

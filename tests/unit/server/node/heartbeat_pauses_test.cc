@@ -62,10 +62,20 @@ TEST(HeartbeatPausesTest, AllNodesLearnOfAReloadWithinOneInterval) {
 
 TEST(HeartbeatPausesTest, AllNodesLearnOfANewRedisMasterWithinOneInterval) {
   IdleWorld world({.nodes = 24, .partitions = 32});
-  world.at(kOpposite).SetSentinel({"host:6379", 2});
+  world.at(kOpposite).SetSentinel({"host:6379", 2}, world.now());
   world.Pass(110ms);
   for (const NodeId by : world.nodes())
     EXPECT_EQ(world.Seen(by, kOpposite).load->sentinel.epoch, 2U);
+}
+
+TEST(HeartbeatPausesTest, ARedisPortThatStopsReportingIsNoLongerAdvertised) {
+  IdleWorld world({.nodes = 24, .partitions = 32});
+  world.at(kOpposite).SetSentinel({"host:6379", 2}, world.now());
+  const auto seen = [&] { return world.Seen(world.nodes().front(), kOpposite).load->sentinel; };
+  world.Pass(SentinelReport::kLifetime - 100ms);
+  EXPECT_EQ(seen().address, "host:6379");
+  world.Pass(300ms);
+  EXPECT_EQ(seen(), SentinelReport{.epoch = 2});
 }
 
 TEST(HeartbeatPausesTest, MoreNodesDoNotSendMoreFrames) {
