@@ -252,6 +252,9 @@ struct NodeLoad {
   // Set while the node is much slower than its peers, and so gives up its leaderships.
   std::optional<Slowness> slowness = {};
 
+  // The node's machine is going to shut down or reboot within an hour.
+  bool shutdown_scheduled = false;
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;

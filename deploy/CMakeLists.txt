@@ -34,7 +34,7 @@ install(FILES systemd/kvd.sysusers RENAME kvd.conf DESTINATION /usr/lib/sysusers
 install(FILES systemd/kvd.tmpfiles RENAME kvd.conf DESTINATION /usr/lib/tmpfiles.d ${service})
 # The package owns no file in /etc: debian/postinst copies these there, and says why.
 install(FILES systemd/cluster.yaml systemd/kvd.default systemd/kvd-backup.default
-  systemd/kvd-replicate.default DESTINATION /usr/share/kvd ${service})
+  systemd/kvd-replicate.default debian/needrestart.conf DESTINATION /usr/share/kvd ${service})
 install(DIRECTORY DESTINATION /etc/default ${service})
 install(DIRECTORY DESTINATION /etc/kvd ${service})
 install(FILES debian/copyright DESTINATION /usr/share/doc/kvd ${service})

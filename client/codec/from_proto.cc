@@ -92,6 +92,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->rules_variant = node.load().rules_variant();
     status.load->users_variant = node.load().users_variant();
     status.load->reload_failed = node.load().reload_failed();
+    status.load->shutdown_scheduled = node.load().shutdown_scheduled();
     status.load->damaged_partitions = PartitionIdsOf(node.load().damaged_partitions());
     status.load->halted_partitions = PartitionIdsOf(node.load().halted_partitions());
     status.load->renewal_obstacle = node.load().renewal_obstacle();

@@ -7,7 +7,7 @@ kvd_module(server/daemon EXCEPTIONS COLD
           process/heap_trimmer.cc process/help.cc process/lock_holder.cc
           process/manual.cc process/options.cc process/pid_file.cc
           process/service_manager.cc process/stack.cc process/timeout_extender.cc
-          process/started_by.cc process/watchdog.cc
+          process/scheduled_shutdown.cc process/started_by.cc process/watchdog.cc
           recover/readable_copy.cc recover/recover.cc recover/recover_report.cc recover/survivor.cc
           setup/access.cc setup/certificates.cc setup/dev.cc setup/dev_ports.cc
           setup/effective_access.cc setup/memory_fit.cc

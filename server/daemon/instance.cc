@@ -475,10 +475,18 @@ void Instance::EnforceAccess() {
 void Instance::TellConfigured(bool reload_failed) {
   const absl::MutexLock lock(&configured_mu_);
   configured_ = {.reload_failed = reload_failed,
+                 .shutdown_scheduled = shutdown_.IsNear(std::chrono::system_clock::now()),
                  .memory_needed_bytes = setup_.memory.needed_bytes,
                  .memory_limit_bytes = setup_.memory.limit_bytes,
                  .started_by = setup_.started_by};
   PostConfigured();
+}
+
+void Instance::ReportScheduledShutdown() {
+  main_.Check();
+  const bool is_near = shutdown_.IsNear(std::chrono::system_clock::now());
+  const absl::MutexLock lock(&configured_mu_);
+  if (std::exchange(configured_.shutdown_scheduled, is_near) != is_near) PostConfigured();
 }
 
 // Reads under the lock, so that a renewal at the same moment has the last word.

@@ -17,6 +17,7 @@
 #include "server/daemon/data/node_data.h"
 #include "server/daemon/observation/observation.h"
 #include "server/daemon/process/failure.h"
+#include "server/daemon/process/scheduled_shutdown.h"
 #include "server/daemon/process/service_manager.h"
 #include "server/daemon/process/watchdog.h"
 #include "server/daemon/setup/certificates.h"
@@ -72,6 +73,9 @@ class Instance {
   // Lets the cluster know that the file could not be read again, until the next Reload().
   void NoteFailedReload() { TellConfigured(/*reload_failed=*/true); }
 
+  // Lets the cluster know whether the machine is about to shut down. Call it a few times a second.
+  void ReportScheduledShutdown() ABSL_LOCKS_EXCLUDED(configured_mu_);
+
   ~Instance();
 
  private:
@@ -106,6 +110,7 @@ class Instance {
   observability::LineLogger& logger_;
   const ServiceManager& manager_;
   runtime::SteadyClock clock_;
+  ScheduledShutdown shutdown_;
   bool began_without_cluster_ = false;  // Set before the node runs.
   std::atomic<bool> has_founded_ = false;
 

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
@@ -27,6 +27,7 @@
 #include "server/daemon/process/manual.h"
 #include "server/daemon/process/options.h"
 #include "server/daemon/process/pid_file.h"
+#include "server/daemon/process/scheduled_shutdown.h"
 #include "server/daemon/process/service_manager.h"
 #include "server/daemon/recover/recover.h"
 #include "server/daemon/setup/dev.h"
@@ -132,15 +133,17 @@ void Reload(const NodeCommandLine& line, Instance& instance, Logger& logger,
   (void)manager.Say({{"READY", "1"}});
 }
 
-// Handles signals, and trims the heap between them, until SIGTERM or SIGINT arrives.
+// Handles signals, and does the periodic work between them, until SIGTERM or SIGINT arrives.
 void AwaitStop(const NodeCommandLine& line, Instance& instance, observability::LineLogger& logger,
                const ServiceManager& manager) {
   const sigset_t signals = HandledSignals();
-  const timespec interval{.tv_sec = HeapTrimmer::kInterval.count(), .tv_nsec = 0};
+  constexpr std::chrono::nanoseconds kTick = ScheduledShutdown::kPollEvery;
+  const timespec interval{.tv_sec = 0, .tv_nsec = kTick.count()};
   HeapTrimmer trimmer;
-  while (true) {
+  for (int64_t ticks = 1;; ++ticks) {
     const int signal = sigtimedwait(&signals, /*info=*/nullptr, &interval);
-    if (signal < 0 && errno == EAGAIN) trimmer.Trim();
+    if (ticks % (HeapTrimmer::kInterval / kTick) == 0) trimmer.Trim();
+    instance.ReportScheduledShutdown();
     if (signal == SIGTERM || signal == SIGINT) return;
     if (signal == SIGHUP) Reload(line, instance, logger, manager);
     if (signal == SIGUSR2) instance.LogState();

@@ -165,6 +165,15 @@ class UpgradeTest(unittest.TestCase):
                 host.dpkg("--purge", "kvd")
                 self.assertEqual(host.configuration(), {})
 
+    def test_needrestart_is_told_to_leave_the_nodes_alone_until_a_purge(self):
+        for earlier in ((), (self.last,)):
+            host = self.host_with(*earlier, self.package)
+            override = host.root / "etc/needrestart/conf.d/kvd.conf"
+            asked = "print grep { q(kvd@n1.service) =~ $_ } keys %{$nrconf{override_rc}}"
+            self.assertIn("kvd", run("perl", "-e", override.read_text() + asked))
+            host.dpkg("--purge", "kvd")
+            self.assertFalse((host.root / "etc/needrestart").exists())
+
     def test_a_later_change_of_the_samples_is_no_question(self):
         tree = self.folder / "later"
         run("dpkg-deb", "--raw-extract", self.package, tree)

@@ -256,6 +256,15 @@ void CheckLocks(const Survey& /*survey*/, const NodeStatus& node, Health& health
                        Plural(locks.intents, "transaction"), Plural(locks.waiters, "request"))});
 }
 
+void CheckShutdown(const Survey& /*survey*/, const NodeStatus& node, Health& health) {
+  if (!Reports(node) || !node.load->shutdown_scheduled) return;
+  health.AddAdvice(
+      {.node = node.name,
+       .what = fmt::format("the host of {} has scheduled a reboot or shutdown", node.name),
+       .meaning = "its replicas cannot be counted on",
+       .next = "before you stop another node, run kvctl wait --can-stop with its name"});
+}
+
 void CheckMembership(const Survey& survey, Health& health) {
   const ClusterStatus& status = survey.status;
   if (!status.halted.empty() || status.nodes.empty()) health.AddWrong({.what = status.halted});
@@ -278,6 +287,7 @@ HealthChecks NodeChecks() {
       {"nodes", CheckScope::kReady, ForEachMember<CheckStall, CheckFullDisk>},
       {"nodes", CheckScope::kReady, ForEachMember<CheckLocks>},
       {"nodes", CheckScope::kStatus, CheckSlowNodes},
+      {"nodes", CheckScope::kStatus, ForEachMember<CheckShutdown>},
       {"nodes", CheckScope::kReady, CheckMembership},
   };
 }

@@ -61,9 +61,13 @@ void CheckMajorities(const Survey& survey, Health& health) {
   }
   health.AddFine("every partition has one, also if any one node fails");
   if (!IsWeakened(survey.status)) return;
+  // A cluster is ready in spite of a scheduled reboot, which has its own advice.
+  const bool awaits_reboot = std::ranges::any_of(survey.status.nodes, [](const NodeStatus& node) {
+    return Reports(node) && node.load->shutdown_scheduled;
+  });
   health.AddAdvice({.what = "every partition has one, but not every replica can be counted on",
                     .meaning = "one more failure may stop keys",
-                    .next = "stop no node before: kvctl wait --ready"});
+                    .next = awaits_reboot ? "" : "stop no node before: kvctl wait --ready"});
 }
 
 void CheckZones(const Survey& survey, Health& health) {

@@ -63,6 +63,7 @@ std::string_view WhyIncomplete(const client::NodeStatus& node) {
   if (!Reports(node)) return "has not reported its state";
   const client::NodeLoad& load = *node.load;
   if (load.damaged || !load.halted_partitions.empty()) return "has damaged data";
+  if (load.shutdown_scheduled) return "is on a host that is about to shut down";
   if (load.disk_stalled) return "is stalled";
   if (load.disk_full) return "has a full disk";
   return IsCatchingUp(node) ? "is catching up" : "";

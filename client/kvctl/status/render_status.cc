@@ -248,6 +248,7 @@ std::string NodesJson(const ClusterStatus& status) {
       object["memory_limit_bytes"] = node.load->memory_limit_bytes;
       if (node.load->access_revision != 0) object["access_revision"] = node.load->access_revision;
       object["reload_failed"] = node.load->reload_failed;
+      if (node.load->shutdown_scheduled) object["shutdown_scheduled"] = true;
       if (node.load->rules_variant != 0) object["rules_variant"] = node.load->rules_variant;
       if (node.load->users_variant != 0) object["users_variant"] = node.load->users_variant;
       if (const client::Locks& locks = node.load->locks; locks.intents > 0) {

@@ -94,6 +94,8 @@ struct Configured {
   uint64_t rules_digest = 0;  // Of the access rules in effect; 0: not reported.
   uint64_t users_digest = 0;  // Of the users for Redis clients; 0 also without a port for them.
   bool reload_failed = false;
+  // The node's machine is about to shut down or reboot.
+  bool shutdown_scheduled = false;
   bool ignores_file_access = false;  // These two are as in kvd.v1.NodeLoad.
   uint32_t access_revision = 0;
   uint64_t memory_needed_bytes = 0;

@@ -386,6 +386,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_rules_variant(node.rules_variant);
     status.mutable_load()->set_users_variant(node.users_variant);
     status.mutable_load()->set_reload_failed(node.load->configured.reload_failed);
+    status.mutable_load()->set_shutdown_scheduled(node.load->configured.shutdown_scheduled);
     status.mutable_load()->set_held_feature_level(node.load->configured.held_feature_level);
     status.mutable_load()->set_memory_needed_bytes(node.load->configured.memory_needed_bytes);
     status.mutable_load()->set_memory_limit_bytes(node.load->configured.memory_limit_bytes);

@@ -222,6 +222,7 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.load.configured = {.rules_digest = in.rules_digest(),
                          .users_digest = in.users_digest(),
                          .reload_failed = in.reload_failed(),
+                         .shutdown_scheduled = in.shutdown_scheduled(),
                          .ignores_file_access = in.ignores_file_access(),
                          .access_revision = in.access_revision(),
                          .memory_needed_bytes = in.memory_needed_bytes(),
@@ -292,6 +293,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_rules_digest(in.load.configured.rules_digest);
   out.set_users_digest(in.load.configured.users_digest);
   out.set_reload_failed(in.load.configured.reload_failed);
+  out.set_shutdown_scheduled(in.load.configured.shutdown_scheduled);
   out.set_memory_needed_bytes(in.load.configured.memory_needed_bytes);
   out.set_ignores_file_access(in.load.configured.ignores_file_access);
   out.set_standby_revision(in.load.standby_revision);

@@ -1097,9 +1097,11 @@ type NodeLoad struct {
 	// At most 8 of each kind.
 	Incidents []*Incident `protobuf:"bytes,34,rep,name=incidents,proto3" json:"incidents,omitempty"`
 	// Set while the node is much slower than its peers. It gives up ownership meanwhile.
-	Slowness      *Slowness `protobuf:"bytes,46,opt,name=slowness,proto3" json:"slowness,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Slowness *Slowness `protobuf:"bytes,46,opt,name=slowness,proto3" json:"slowness,omitempty"`
+	// The node's machine is going to shut down or reboot within an hour, as systemd has scheduled it.
+	ShutdownScheduled bool `protobuf:"varint,47,opt,name=shutdown_scheduled,json=shutdownScheduled,proto3" json:"shutdown_scheduled,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *NodeLoad) Reset() {
@@ -1354,6 +1356,13 @@ func (x *NodeLoad) GetSlowness() *Slowness {
 		return x.Slowness
 	}
 	return nil
+}
+
+func (x *NodeLoad) GetShutdownScheduled() bool {
+	if x != nil {
+		return x.ShutdownScheduled
+	}
+	return false
 }
 
 // Why a node counts as slow.
@@ -2017,7 +2026,7 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"largeMsAgo\x88\x01\x01B\t\n" +
 	"\a_behindB\x11\n" +
 	"\x0f_clock_ahead_msB\x0f\n" +
-	"\r_large_ms_ago\"\xa0\n" +
+	"\r_large_ms_ago\"\xcf\n" +
 	"\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
@@ -2055,7 +2064,8 @@ const file_kvd_goclient_cluster_proto_rawDesc = "" +
 	"\x0ecatch_up_bytes\x18\x1e \x01(\x04R\fcatchUpBytes\x128\n" +
 	"\x19catch_up_bytes_per_second\x18\x1f \x01(\x04R\x15catchUpBytesPerSecond\x124\n" +
 	"\tincidents\x18\" \x03(\v2\x16.kvd.goclient.IncidentR\tincidents\x122\n" +
-	"\bslowness\x18. \x01(\v2\x16.kvd.goclient.SlownessR\bslowness\"\xa9\x01\n" +
+	"\bslowness\x18. \x01(\v2\x16.kvd.goclient.SlownessR\bslowness\x12-\n" +
+	"\x12shutdown_scheduled\x18/ \x01(\bR\x11shutdownScheduled\"\xa9\x01\n" +
 	"\bSlowness\x12/\n" +
 	"\x04part\x18\x01 \x01(\x0e2\x1b.kvd.goclient.Slowness.PartR\x04part\x12\x15\n" +
 	"\x06own_us\x18\x02 \x01(\x04R\x05ownUs\x12\x19\n" +

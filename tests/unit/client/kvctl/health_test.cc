@@ -99,6 +99,22 @@ TEST_F(HealthTest, LossOfOneOfThreeLeavesNothingToLose) {
                           "start it there (\"Replace a node\" in manual/recovery.md)"));
 }
 
+TEST_F(HealthTest, ANodeThatIsStoppingIsNoSpare) {
+  Build(3, {});
+  moving_.emplace();
+  status_.nodes[2].state = ring_.nodes[2].state = client::NodeState::kDraining;
+  EXPECT_THAT(Judged().meanings(), ElementsAre(HasSubstr("if one more node fails, no key can")));
+}
+
+TEST_F(HealthTest, AScheduledRebootIsNamedButIsNoFault) {
+  Build(3, {});
+  status_.nodes[1].load.emplace().shutdown_scheduled = true;
+  const Health health = CheckHealth(Surveyed(), CheckScope::kStatus);
+  EXPECT_EQ(health.state(), Health::State::kHealthy);
+  EXPECT_THAT(health.meanings(), ElementsAre(StartsWith("the host of n2 has scheduled a reboot")));
+  EXPECT_EQ(WhyIncomplete(status_.nodes[1]), "is on a host that is about to shut down");
+}
+
 TEST_F(HealthTest, EachLostNodeGetsAHostOfItsOwnIfTheClusterCanChange) {
   Build(5, {3, 4});
   status_.replication = status_.replication_wished = ring_.replication = 5;

@@ -177,7 +177,7 @@ class NodeStatus(_message.Message):
     def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., peer_address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ..., silent_reason: _Optional[str] = ..., owned: _Optional[int] = ..., replicas: _Optional[int] = ..., load: _Optional[_Union[NodeLoad, _Mapping]] = ..., behind: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ..., maintenance_left_ms: _Optional[int] = ..., feature_level: _Optional[int] = ..., large_ms_ago: _Optional[int] = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ("keys", "disk_bytes", "uptime_ms", "version", "disk_free_bytes", "disk_capacity_bytes", "disk_full", "disk_stalled", "stall_cause", "started_by", "largest_partition", "largest_partition_keys", "awaited_snapshots", "damaged", "wall_clock_ahead_ms", "locks", "rules_variant", "users_variant", "reload_failed", "damaged_partitions", "halted_partitions", "renewal_obstacle", "memory_needed_bytes", "memory_limit_bytes", "held_feature_level", "access_revision", "standby_revision", "ignores_file_access", "catch_up_bytes", "catch_up_bytes_per_second", "incidents", "slowness")
+    __slots__ = ("keys", "disk_bytes", "uptime_ms", "version", "disk_free_bytes", "disk_capacity_bytes", "disk_full", "disk_stalled", "stall_cause", "started_by", "largest_partition", "largest_partition_keys", "awaited_snapshots", "damaged", "wall_clock_ahead_ms", "locks", "rules_variant", "users_variant", "reload_failed", "damaged_partitions", "halted_partitions", "renewal_obstacle", "memory_needed_bytes", "memory_limit_bytes", "held_feature_level", "access_revision", "standby_revision", "ignores_file_access", "catch_up_bytes", "catch_up_bytes_per_second", "incidents", "slowness", "shutdown_scheduled")
     KEYS_FIELD_NUMBER: _ClassVar[int]
     DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
     UPTIME_MS_FIELD_NUMBER: _ClassVar[int]
@@ -210,6 +210,7 @@ class NodeLoad(_message.Message):
     CATCH_UP_BYTES_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     INCIDENTS_FIELD_NUMBER: _ClassVar[int]
     SLOWNESS_FIELD_NUMBER: _ClassVar[int]
+    SHUTDOWN_SCHEDULED_FIELD_NUMBER: _ClassVar[int]
     keys: int
     disk_bytes: int
     uptime_ms: int
@@ -242,7 +243,8 @@ class NodeLoad(_message.Message):
     catch_up_bytes_per_second: int
     incidents: _containers.RepeatedCompositeFieldContainer[Incident]
     slowness: Slowness
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: _Optional[bool] = ..., disk_stalled: _Optional[bool] = ..., stall_cause: _Optional[str] = ..., started_by: _Optional[str] = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: _Optional[bool] = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: _Optional[bool] = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., held_feature_level: _Optional[int] = ..., access_revision: _Optional[int] = ..., standby_revision: _Optional[int] = ..., ignores_file_access: _Optional[bool] = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ..., incidents: _Optional[_Iterable[_Union[Incident, _Mapping]]] = ..., slowness: _Optional[_Union[Slowness, _Mapping]] = ...) -> None: ...
+    shutdown_scheduled: bool
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: _Optional[bool] = ..., disk_stalled: _Optional[bool] = ..., stall_cause: _Optional[str] = ..., started_by: _Optional[str] = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: _Optional[bool] = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: _Optional[bool] = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., held_feature_level: _Optional[int] = ..., access_revision: _Optional[int] = ..., standby_revision: _Optional[int] = ..., ignores_file_access: _Optional[bool] = ..., catch_up_bytes: _Optional[int] = ..., catch_up_bytes_per_second: _Optional[int] = ..., incidents: _Optional[_Iterable[_Union[Incident, _Mapping]]] = ..., slowness: _Optional[_Union[Slowness, _Mapping]] = ..., shutdown_scheduled: _Optional[bool] = ...) -> None: ...
 
 class Slowness(_message.Message):
     __slots__ = ("part", "own_us", "peers_us")

@@ -131,6 +131,7 @@ export interface NodeLoad {
   catchUpBytesPerSecond: bigint;
   incidents: Incident[];
   slowness?: Slowness | undefined;
+  shutdownScheduled: boolean;
 }
 
 export interface Slowness {
@@ -1316,6 +1317,7 @@ function createBaseNodeLoad(): NodeLoad {
     catchUpBytesPerSecond: 0n,
     incidents: [],
     slowness: undefined,
+    shutdownScheduled: false,
   };
 }
 
@@ -1457,6 +1459,9 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     if (message.slowness !== undefined) {
       Slowness.encode(message.slowness, writer.uint32(370).fork()).join();
+    }
+    if (message.shutdownScheduled !== false) {
+      writer.uint32(376).bool(message.shutdownScheduled);
     }
     return writer;
   },
@@ -1748,6 +1753,14 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.slowness = Slowness.decode(reader, reader.uint32());
+            continue;
+          }
+          case 47: {
+            if (tag !== 376) {
+              break;
+            }
+
+            message.shutdownScheduled = reader.bool();
             continue;
           }
         }
