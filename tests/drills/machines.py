@@ -41,7 +41,7 @@ class Machines(RespCluster):
     def roll(self, recipe: str, kvctl: Path, before_each: Callable[[], None]) -> None:
         """Follows a recipe that prepares each host in a loop, and then runs `kvctl rolling`."""
         ((loop, restart),) = re.findall(
-            r"\Afor host in .*?; do\n(.*)\ndone\nkvctl rolling --start-over -- (.*)$",
+            r"\Afor host in .*?; do\n(.*)\ndone\nkvctl rolling -- (.*)$",
             on_one_machine(recipe).strip(), re.DOTALL)
         for node in self.nodes:
             self.follow("\n".join(map(str.strip, loop.splitlines())), node)
@@ -50,7 +50,7 @@ class Machines(RespCluster):
             before_each()
             self.follow(restart.replace("{node}", node), node)
 
-        rolled = rolling(kvctl, self.endpoints(), act, "--start-over")
+        rolled = rolling(kvctl, self.endpoints(), act, "--settle=0s")
         assert (rolled.code, sorted(rolled.turns)) == (0, list(self.nodes)), rolled.said
 
     def _defaults(self, node: str) -> Path:

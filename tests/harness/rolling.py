@@ -19,8 +19,12 @@ class Rolled(NamedTuple):
     said: str
 
 
-def rolling(kvctl: Path, endpoints: str, act: Callable[[str], int | None], *words: str) -> Rolled:
-    """`act` gets each node, and may return the command's exit code. `words` stand before `--`."""
+def rolling(kvctl: Path, endpoints: str, act: Callable[[str], int | None], *words: str,
+            on_line: Callable[[str], None] = lambda line: None) -> Rolled:
+    """`act` gets each node, and may return the command's exit code. `words` stand before `--`.
+
+    `on_line` gets each line that kvctl prints.
+    """
     turns: list[str] = []
     said = ""
     with tempfile.TemporaryDirectory() as folder:
@@ -33,6 +37,7 @@ def rolling(kvctl: Path, endpoints: str, act: Callable[[str], int | None], *word
             try:
                 for line in process.stdout or ():
                     said += line
+                    on_line(line)
                     if line.startswith("turn of "):
                         turns.append(line.split()[-1])
                         replies.write(b"%d\n" % (act(turns[-1]) or 0))

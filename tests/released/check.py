@@ -90,7 +90,7 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
     features.put_expiring(old / "kvctl", cluster)
     kept = features.read_kept(old / "kvctl", cluster.endpoints(), "version", "partition")
 
-    def roll(release: Path, *nodes: str, fails_after: int | None = None) -> list[str]:
+    def roll(release: Path, *words: str, fails_after: int | None = None) -> list[str]:
         """Returns the nodes whose turn has come. The command fails after `fails_after` restarts."""
         restarted: list[str] = []
 
@@ -103,7 +103,7 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
             restarted.append(node)
             return 0
 
-        rolled = rolling(new / "kvctl", cluster.endpoints(), restart, *nodes)
+        rolled = rolling(new / "kvctl", cluster.endpoints(), restart, "--settle=0s", *words)
         if rolled.code != (0 if fails_after is None else 1):
             sys.exit(f"kvctl rolling has ended with {rolled.code}")
         return rolled.turns
@@ -123,7 +123,7 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
     cluster.start(failed, old / "kvd")
     await_that(f"{failed}, not upgraded yet, has a new disk", is_whole)
     check_upgraded(first[-1])
-    rest = roll(new)
+    rest = roll(new, "--continue")
     if sorted(first + rest) != list(UPGRADED):
         sys.exit(f"the first run has upgraded {first}, and the second {rest}")
     check_upgraded(rest[-1])

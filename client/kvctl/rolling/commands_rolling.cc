@@ -26,6 +26,15 @@ Result<RollingRequest> RollingRequestOf(const CommandLine& line) {
   if (request.node_timeout == Duration::zero()) {
     return UsageFailure("rolling: --node-timeout must be longer than 0");
   }
+  if (line.Has("settle")) {
+    KVD_RETURN_IF_ERROR(
+        TakeOption(line, "settle", config::ParseDuration, request.settle.emplace()));
+  }
+  for (const char* option : {"start-over", "no-lock"}) {
+    if (!line.Has("continue") || !line.Has(option)) continue;
+    return UsageFailure(
+        fmt::format("rolling: --continue does not go with --{}; give one of them", option));
+  }
   return request;
 }
 
@@ -49,7 +58,7 @@ Result<> RollUnderLock(Session& session, const CommandLine& line, const RollingR
   RollingStore store(session, status.cluster_id.value_or(Uuid{}));
   RollingRun run(session, request, store, interruption, status);
   Result<> result = line.Has("no-lock") ? Ok() : store.Lock();
-  if (result.ok() && !line.Has("start-over")) result = run.Resume();
+  if (result.ok() && line.Has("continue")) result = run.Resume();
   if (result.ok()) result = run.Run();
   signal = run.signal();
   return result;
@@ -82,20 +91,21 @@ constexpr std::string_view kRollingHelpText =
     "Runs COMMAND once for each NODE, or for every member if you name none. kvctl\n"
     "first waits until the node can be stopped safely. After COMMAND, it waits until\n"
     "the node has restarted and caught up. The node is in maintenance during this\n"
-    "time, so it is not removed automatically.\n"
+    "time, so it is not removed automatically. A node that returns with another\n"
+    "release must stay up for 60 s, or for --settle, before the next one is stopped.\n"
     "\n"
     "In the arguments, {node} and {host} are replaced with the node's name and host.\n"
     "COMMAND also gets the variables KVCTL_ROLLING_NODE, KVCTL_ROLLING_HOST and\n"
     "KVCTL_ROLLING_ADDRESS. It gets no standard input.\n"
     "\n"
     "The run stops at the first failure, and lists the remaining nodes. To continue,\n"
-    "repeat the same command line within a day, on this or another machine.\n"
+    "repeat it within a day, on any machine, with --continue before the --.\n"
     "\n"
     "If COMMAND fails, kvctl exits with the same code. Its own exit codes include:\n"
     "  3    a node is unknown\n"
     "  4    another run is in progress\n"
     "  10   the cluster can never stay available without one of its nodes\n"
-    "  12   a wait timed out";
+    "  12   a wait timed out, a node restarted again, or releases differ at the end";
 
 }  // namespace
 
@@ -111,7 +121,9 @@ CommandSpec RollingCommand() {
       .max_arguments = CommandSpec::kAnyNumber,
       .choices = "NODE",
       .options = {{"node-timeout", 0, "DUR", "", "limit for COMMAND and each wait (default 15m)"},
-                  {"start-over", 0, "", "", "start again instead of continuing a run"},
+                  {"settle", 0, "DUR", "", "how long each restarted node must stay up"},
+                  {"continue", 0, "", "", "skip the nodes that an unfinished run has done"},
+                  {"start-over", 0, "", "", "skip no node (default)"},
                   {"no-lock", 0, "", "", "store no lock or progress, as for a standby"}}};
 }
 

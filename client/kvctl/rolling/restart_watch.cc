@@ -40,6 +40,7 @@ RestartWatch::RestartWatch(std::string node, Duration command_began_at, Duration
 RestartWatch::Phase RestartWatch::PhaseOf(const client::NodeStatus& node, Duration asked_at) const {
   // The load of a node that is not up is that of its last heartbeat, however old that is.
   if (node.state != client::NodeState::kUp || !node.load) return Phase::kAway;
+  if (node.load->shutdown_scheduled) return Phase::kAwaitsShutdown;
   const bool is_younger = node.load->uptime <= asked_at - command_began_at_ + kUptimeLatency;
   return is_younger ? Phase::kRestarted : Phase::kOldProcess;
 }
@@ -60,6 +61,25 @@ RestartWatch::Phase RestartWatch::Observe(const client::ClusterStatus& status, D
 bool RestartWatch::IsOverdue(Duration now) const {
   const bool awaits_stop = phase_ == Phase::kOldProcess;
   return now - progress_at_ >= (awaits_stop ? std::min(timeout_, kLongestDelayOfStop) : timeout_);
+}
+
+void RelapseWatch::Add(const std::string& node, const client::ClusterStatus& status,
+                       Duration answered_at) {
+  const client::NodeStatus* member = FindMemberToRoll(status, node);
+  if (member == nullptr || member->state != client::NodeState::kUp || !member->load) return;
+  started_by_.try_emplace(node, answered_at - member->load->uptime);
+}
+
+std::optional<std::string> RelapseWatch::FindRelapse(const client::ClusterStatus& status,
+                                                     Duration asked_at) const {
+  for (const auto& [node, started_by] : started_by_) {
+    const client::NodeStatus* member = FindMemberToRoll(status, node);
+    if (member == nullptr || member->state != client::NodeState::kUp || !member->load) continue;
+    // The clocks of two machines may differ in speed by a thousandth.
+    const Duration error = MaxAgeOfUptime(status) + member->load->uptime / 1000;
+    if (asked_at - member->load->uptime - error > started_by) return node;
+  }
+  return std::nullopt;
 }
 
 }  // namespace kvd::kvctl

@@ -9,6 +9,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,8 +30,9 @@ namespace kvd::kvctl {
 class RestartWatch {
  public:
   enum class Phase : uint8_t {
-    kOldProcess,  // The process from before the command still runs.
-    kAway,        // The node is stopping or down, or nothing is known yet.
+    kOldProcess,      // The process from before the command still runs.
+    kAwaitsShutdown,  // The host has scheduled a reboot, and only a restart after that counts.
+    kAway,            // The node is stopping or down, or nothing is known yet.
     kRestarted,
   };
 
@@ -58,6 +61,22 @@ class RestartWatch {
   Phase phase_ = Phase::kAway;
   bool has_restarted_ = false;
   uint64_t least_bytes_behind_ = UINT64_MAX;
+};
+
+// Notices if a node restarts once more after it has returned, as one of a faulty release does.
+class RelapseWatch {
+ public:
+  // Watches the present process of `node`, unless an earlier one is watched or the node is not up.
+  // `status` has arrived by `answered_at`.
+  void Add(const std::string& node, const client::ClusterStatus& status, Duration answered_at);
+
+  // Returns a watched node that runs a later process. `status` was asked for at `asked_at`.
+  [[nodiscard]] std::optional<std::string> FindRelapse(const client::ClusterStatus& status,
+                                                       Duration asked_at) const;
+
+ private:
+  // The latest time at which the watched process of each node can have started.
+  std::map<std::string, Duration> started_by_;
 };
 
 }  // namespace kvd::kvctl

@@ -84,4 +84,21 @@ std::vector<std::string> NodesLeftToRoll(const RollingRequest& request,
   return left;
 }
 
+std::map<std::string, std::vector<std::string>> NodesByRelease(
+    const RollingRequest& request, const client::ClusterStatus& status) {
+  std::map<std::string, std::vector<std::string>> releases;
+  for (const client::NodeStatus& node : status.nodes) {
+    const bool is_requested = request.nodes.empty() || request.nodes.contains(node.name);
+    if (is_requested && node.load) releases[node.load->version].push_back(node.name);
+  }
+  return releases;
+}
+
+Duration TimeToSettle(const RollingRequest& request, std::string_view former_release,
+                      std::string_view release, const client::ClusterStatus& status) {
+  const bool is_new =
+      former_release.empty() ? NodesByRelease({}, status).size() > 1 : release != former_release;
+  return request.settle.value_or(is_new ? RollingRequest::kSettleOfNewRelease : Duration::zero());
+}
+
 }  // namespace kvd::kvctl

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,11 +19,17 @@
 namespace kvd::kvctl {
 
 struct RollingRequest {
+  static constexpr Duration kSettleOfNewRelease = std::chrono::seconds(60);
+
   std::set<std::string> nodes{};  // The nodes to restart. If it is empty, all members are.
   std::vector<std::string> command{};
 
   // The limit for each wait: for the check, the command, the node's return and its catching up.
   Duration node_timeout = std::chrono::minutes(15);
+
+  // How long a node must stay up before the next one is stopped. If this is unset, only a node that
+  // returns with another release has to, for kSettleOfNewRelease.
+  std::optional<Duration> settle{};
 
   // A run continues only the progress of a request with the same nodes and the same command. After
   // half an upgrade, for example, the command that goes back must skip no node. Only this hash is
@@ -58,5 +65,14 @@ struct RollingProgress {
 [[nodiscard]] std::vector<std::string> NodesLeftToRoll(const RollingRequest& request,
                                                        const RollingProgress& progress,
                                                        const client::ClusterStatus& status);
+
+// The requested nodes by the release that they run. A node that has not reported one is left out.
+[[nodiscard]] std::map<std::string, std::vector<std::string>> NodesByRelease(
+    const RollingRequest& request, const client::ClusterStatus& status);
+
+// How long a node must stay up that has returned with `release`. If `former_release` is empty, it
+// is not known, and the releases of the other members show whether it has changed.
+[[nodiscard]] Duration TimeToSettle(const RollingRequest& request, std::string_view former_release,
+                                    std::string_view release, const client::ClusterStatus& status);
 
 }  // namespace kvd::kvctl

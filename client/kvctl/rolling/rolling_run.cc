@@ -12,6 +12,7 @@
 
 #include "client/admin.h"
 #include "client/api/boot_time.h"
+#include "client/kvctl/health/survey.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/lock/supervised_command.h"
 #include "client/kvctl/status/readiness.h"
@@ -26,6 +27,27 @@ constexpr RetryPolicy kRollingPolicy{.call_timeout = kPollLimit,
                                      .min_call_timeout = std::chrono::seconds(1),
                                      .pause = std::chrono::milliseconds(200)};
 
+// A command may restart the node and then schedule a reboot, which the node reports this much
+// later.
+constexpr Duration kNewsOfShutdownTakes = std::chrono::seconds(1);
+
+std::string WhyNotBack(const std::string& node, RestartWatch::Phase phase) {
+  switch (phase) {
+    case RestartWatch::Phase::kOldProcess:
+      return node + " has not stopped yet";
+    case RestartWatch::Phase::kAwaitsShutdown:
+      return fmt::format(
+          "the host of {} has scheduled a reboot; wait for it with a longer --node-timeout, or "
+          "cancel it there with shutdown -c",
+          node);
+    case RestartWatch::Phase::kAway:
+      return node + " is down; if it does not start by itself, start it";
+    case RestartWatch::Phase::kRestarted:
+      break;
+  }
+  return node + " has only just started";
+}
+
 Failure RollingNotReady(std::string message) {
   return {.exit_code = ExitCode::kDegraded, .reason = "NOT_READY", .message = std::move(message)};
 }
@@ -33,7 +55,7 @@ Failure RollingNotReady(std::string message) {
 Failure RollingNotRestarted(const std::string& node) {
   return {.exit_code = ExitCode::kDegraded,
           .reason = "NOT_RESTARTED",
-          .message = fmt::format("the command has succeeded, but {} has not restarted; check that "
+          .message = fmt::format("the command has ended, but {} has not restarted; check that "
                                  "the command restarts the node that {{node}} and {{host}} name",
                                  node)};
 }
@@ -83,7 +105,10 @@ Result<> RollingRun::Resume() {
                        Waiting("the progress is not read").Run([&](Duration timeout) {
                          return store_.Load(timeout);
                        }));
-  if (!stored || (stored->done.empty() && !stored->returning)) return Ok();
+  if (!stored || (stored->done.empty() && !stored->returning)) {
+    session_.Note("no unfinished run has restarted a node, so this one skips none");
+    return Ok();
+  }
   if (stored->fingerprint != progress_.fingerprint) {
     session_.Note(
         fmt::format("an unfinished run (done: {}) had another command or other nodes, so "
@@ -93,16 +118,13 @@ Result<> RollingRun::Resume() {
   }
   progress_ = *stored;
   has_begun_ = true;
-  session_.Warn("RUN_CONTINUED",
-                fmt::format("continuing an unfinished run, which skips the nodes that are done "
-                            "({}); if you have changed files or packages since, add --start-over",
-                            NamesOrNone(progress_.done)));
+  session_.Note("continuing an unfinished run; done: " + NamesOrNone(progress_.done));
   return Ok();
 }
 
 Result<> RollingRun::Run() {
   const Result<> rolled = RollAll();
-  return rolled.ok() ? Ok() : WithStanding(rolled.status());
+  return rolled.ok() ? CheckOneRelease() : WithStanding(rolled.status());
 }
 
 int RollingRun::signal() const {
@@ -123,8 +145,10 @@ Result<> RollingRun::RollAll() {
 Result<> RollingRun::Roll(const std::string& node) {
   const Stopwatch turn;
   KVD_ASSIGN_OR_RETURN(const bool needs_command, NeedsCommand(node));
+  const std::string former_release = needs_command ? ReleaseOf(node) : "";
   KVD_RETURN_IF_ERROR(needs_command ? Restart(node) : BeginMaintenance(node));
   KVD_RETURN_IF_ERROR(AwaitReturn(progress_.returning.value_or(RollingProgress::Returning{})));
+  KVD_RETURN_IF_ERROR(AwaitSettled(node, former_release));
   EndMaintenance(node);
   progress_.returning.reset();
   progress_.done.insert(node);
@@ -171,6 +195,7 @@ Result<> RollingRun::AwaitCanStop(const std::string& node) {
   Readiness readiness(session_);
   return Waiting(node + " may not stop").Await([&](Duration timeout) -> PollResult {
     if (const auto looked = Look(timeout); !looked.ok()) return looked.error();
+    if (const Result<> kept = CheckNoRelapse(); !kept.ok()) return PollResult::Fail(kept.status());
     const Readiness::Answer answer = readiness.CanStop(node);
     if (!answer.ok() || *answer || !HasJustStarted(status_, node)) return PollResultOfCheck(answer);
     return PollResult::NotYet(RollingNotReady("it has only just started"));
@@ -202,29 +227,56 @@ Result<> RollingRun::RunCommand(const std::string& node, const NodeCommand& comm
     has_begun_ = true;
   }
   if (signal() != 0) return CheckMayGoOn();
-  KVD_RETURN_IF_ERROR(ResultOfNodeCommand(node, command.words.front(), ran.end));
+  Result<> result = ResultOfNodeCommand(node, command.words.front(), ran.end);
+  // ssh exits with this code if it cannot connect, but also if a reboot ends its connection.
+  constexpr auto kSshFailed = static_cast<ExitCode>(255);
+  const bool has_rebooted = result.exit_code() == kSshFailed && StopsSoon(node, began_at);
+  if (!result.ok() && !has_rebooted) return result;
   progress_.returning = {node, began_at};
   return Ok();
+}
+
+// If the node was down or about to reboot before its command, nothing shows what that has done.
+bool RollingRun::StopsSoon(const std::string& node, Duration command_began_at) {
+  constexpr Duration kLongestWait = std::chrono::seconds(15);
+  const client::NodeStatus* member = FindMemberToRoll(status_, node);
+  if (member == nullptr || !Reports(*member) || member->load->shutdown_scheduled) return false;
+  RestartWatch watch(node, command_began_at, std::min(request_.node_timeout, kLongestWait),
+                     client::TimeSinceBoot());
+  Retrier retrier = Waiting("the command may have rebooted the host of " + node,
+                            [&](Duration now) { return watch.IsOverdue(now); });
+  const Result<> stopped = retrier.Await([&](Duration timeout) -> PollResult {
+    if (const auto looked = Look(timeout); !looked.ok()) return looked.error();
+    if (watch.Observe(status_, asked_at_) != RestartWatch::Phase::kOldProcess) {
+      return PollResult::Done();
+    }
+    return PollResult::NotYet(RollingNotReady(node + " still runs"));
+  });
+  return stopped.ok();
 }
 
 Result<> RollingRun::AwaitReturn(const RollingProgress::Returning& returning) {
   using enum RestartWatch::Phase;
   const std::string& node = returning.node;
+  const Stopwatch since_command;
   RestartWatch watch(node, returning.command_began_at, request_.node_timeout,
                      client::TimeSinceBoot());
   std::optional<Readiness> readiness;  // Exists only while the new process is seen.
-  Retrier retrier =
-      Waiting(node + " is not back", [&](Duration now) { return watch.IsOverdue(now); });
+  Retrier retrier = Waiting(fmt::format("the restart of {} is not finished", node),
+                            [&](Duration now) { return watch.IsOverdue(now); });
   Result<> returned = retrier.Await([&](Duration timeout) -> PollResult {
+    const bool may_lack_news = since_command.Elapsed() < kNewsOfShutdownTakes;
     if (const auto looked = Look(timeout); !looked.ok()) return looked.error();
-    if (watch.Observe(status_, asked_at_) == kRestarted) {
-      if (!readiness) readiness.emplace(session_);
-      return PollResultOfCheck(readiness->IsReady());
+    if (watch.Observe(status_, asked_at_) != kRestarted || may_lack_news) {
+      readiness.reset();
+      return PollResult::NotYet(RollingNotReady(WhyNotBack(node, watch.phase())));
     }
-    readiness.reset();
-    return PollResult::NotYet(RollingNotReady(
-        watch.phase() == kAway ? "it is down; if it does not start by itself, start it"
-                               : "it has not stopped yet"));
+    if (!readiness) readiness.emplace(session_);
+    Readiness::Answer answer = readiness->IsReady();
+    if (answer.ok() && *answer) {
+      (*answer)->what.insert(0, node + " runs again, but the cluster is not ready: ");
+    }
+    return PollResultOfCheck(answer);
   });
   if (returned.ok() || watch.phase() != kOldProcess || !watch.IsOverdue(client::TimeSinceBoot())) {
     return returned;
@@ -233,11 +285,67 @@ Result<> RollingRun::AwaitReturn(const RollingProgress::Returning& returning) {
   return RollingNotRestarted(node);
 }
 
-// It covers the command and the wait for the node's return.
+Result<> RollingRun::AwaitSettled(const std::string& node, const std::string& former_release) {
+  const Duration settle = TimeToSettle(request_, former_release, ReleaseOf(node), status_);
+  relapses_.Add(node, status_, client::TimeSinceBoot());
+  if (settle == Duration::zero()) return CheckNoRelapse();
+  const Duration give_up_at = client::TimeSinceBoot() + settle + request_.node_timeout;
+  Retrier retrier =
+      Waiting(node + " has not settled", [=](Duration now) { return now >= give_up_at; });
+  return retrier.Await([&](Duration timeout) -> PollResult {
+    if (const auto looked = Look(timeout); !looked.ok()) return looked.error();
+    if (const Result<> kept = CheckNoRelapse(); !kept.ok()) return PollResult::Fail(kept.status());
+    const client::NodeStatus* member = FindMemberToRoll(status_, node);
+    if (member == nullptr || !Reports(*member)) {
+      return PollResult::NotYet(RollingNotReady("it has gone down again; see its log"));
+    }
+    if (member->load->uptime >= settle) return PollResult::Done();
+    return PollResult::NotYet(RollingNotReady(fmt::format(
+        "it must stay up for {}; --settle changes that", config::FormatDuration(settle))));
+  });
+}
+
+Result<> RollingRun::CheckNoRelapse() {
+  // The nodes that an earlier run has finished are watched from now on.
+  for (const std::string& node : progress_.done) {
+    relapses_.Add(node, status_, client::TimeSinceBoot());
+  }
+  const std::optional<std::string> node = relapses_.FindRelapse(status_, asked_at_);
+  if (!node) return Ok();
+  return Failure{.exit_code = ExitCode::kDegraded,
+                 .reason = "RESTARTED_AGAIN",
+                 .message = fmt::format("{} has restarted again since its turn; find the cause in "
+                                        "its log before you restart further nodes",
+                                        *node),
+                 .metadata = {{"node", *node}}};
+}
+
+Result<> RollingRun::CheckOneRelease() const {
+  std::vector<std::string> parts;
+  for (const auto& [release, nodes] : NodesByRelease(request_, status_)) {
+    parts.push_back(fmt::format("{} on {}", Visible(release), Visible(NamesOrNone(nodes))));
+  }
+  if (parts.size() <= 1) return Ok();
+  return Failure{.exit_code = ExitCode::kDegraded,
+                 .reason = "MIXED_RELEASES",
+                 .message = fmt::format("all nodes have restarted, but their releases differ: {}. "
+                                        "Install the same release on their hosts, and run kvctl "
+                                        "rolling for the nodes that get another one",
+                                        fmt::join(parts, "; "))};
+}
+
+std::string RollingRun::ReleaseOf(const std::string& node) const {
+  const client::NodeStatus* member = FindMemberToRoll(status_, node);
+  return member != nullptr && member->load ? member->load->version : "";
+}
+
+// It covers the command, and the waits until the node has returned and settled.
 Duration RollingRun::MaintenanceTime() const {
   constexpr Duration kLongestRollingWait = std::chrono::hours(24 * 30);
   constexpr Duration kShortest = std::chrono::minutes(10);
-  return std::max(2 * std::min(request_.node_timeout, kLongestRollingWait / 2), kShortest);
+  const Duration waits = 2 * std::min(request_.node_timeout, kLongestRollingWait) +
+                         std::min(request_.settle.value_or(Duration::zero()), kLongestRollingWait);
+  return std::clamp(waits, kShortest, kLongestRollingWait);
 }
 
 Result<> RollingRun::BeginMaintenance(const std::string& node) {
@@ -271,8 +379,7 @@ Result<> RollingRun::Save() {
 }
 
 Result<> RollingRun::PrintDone(const std::string& node, Duration took) {
-  const client::NodeStatus* member = FindMemberToRoll(status_, node);
-  const std::string version = member != nullptr && member->load ? member->load->version : "";
+  const std::string version = ReleaseOf(node);
   const size_t done = progress_.done.size();
   const size_t total = done + NodesLeftToRoll(request_, progress_, status_).size();
   if (session_.json()) {
@@ -342,7 +449,7 @@ void RollingRun::Say(std::string_view text) {
 
 Failure RollingRun::WithStanding(Failure failure) const {
   const std::vector<std::string> left = NodesLeftToRoll(request_, progress_, status_);
-  failure.metadata["node"] = current_;
+  failure.metadata.try_emplace("node", current_);
   failure.metadata["nodes_done"] = fmt::format("{}", fmt::join(progress_.done, ","));
   failure.metadata["nodes_left"] = fmt::format("{}", fmt::join(left, ","));
   if (failure.reason == "NOT_READY" && session_.IsOutOfTime()) {
@@ -353,8 +460,9 @@ Failure RollingRun::WithStanding(Failure failure) const {
                                    config::FormatDuration(MaintenanceTime()));
   }
   if (!has_begun_) return WithSuffix(std::move(failure), ". No command was run");
-  const std::string next =
-      store_.keeps_progress() ? "run the same command again" : "name the nodes that are left";
+  const std::string next = store_.keeps_progress()
+                               ? "repeat it as kvctl rolling --continue ... -- COMMAND"
+                               : "name the nodes that are left";
   return WithSuffix(std::move(failure),
                     fmt::format(". Done: {}. Left: {}. To continue, {}",
                                 NamesOrNone(progress_.done), NamesOrNone(left), next));

@@ -4,10 +4,11 @@
 //   2. It puts the node into maintenance, so that a slow reboot does not get it removed.
 //   3. It repeats the check, and runs the command under a supervisor (lock/supervised_command.h).
 //   4. It waits until the node has restarted (restart_watch.h) and the cluster is ready.
-//   5. It ends the maintenance.
+//   5. It waits until a node of another release has stayed up for a while.
+//   6. It ends the maintenance.
 //
-// The progress is stored after steps 3 and 5. A later run thus repeats a command that has failed or
-// was interrupted, and goes on with step 4 after one that has succeeded.
+// The progress is stored after steps 3 and 6. A run that continues thus repeats a command that has
+// failed or was interrupted, and goes on with step 4 after one that has succeeded.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -51,7 +52,12 @@ class RollingRun {
   Result<NodeCommand> AwaitTurn(const std::string& node);
   Result<> AwaitCanStop(const std::string& node);
   Result<> RunCommand(const std::string& node, const NodeCommand& command);
+  [[nodiscard]] bool StopsSoon(const std::string& node, Duration command_began_at);
   Result<> AwaitReturn(const RollingProgress::Returning& returning);
+  Result<> AwaitSettled(const std::string& node, const std::string& former_release);
+  Result<> CheckNoRelapse();
+  [[nodiscard]] Result<> CheckOneRelease() const;
+  [[nodiscard]] std::string ReleaseOf(const std::string& node) const;
   Result<> BeginMaintenance(const std::string& node);
   void EndMaintenance(const std::string& node);
   Result<> Save();
@@ -77,6 +83,7 @@ class RollingRun {
   client::ClusterStatus status_;
   Duration asked_at_{};
   RollingProgress progress_;
+  RelapseWatch relapses_;
   bool has_begun_ = false;       // Whether this run or the one that it continues ran a command.
   bool in_maintenance_ = false;  // Whether this run has begun a maintenance that it has not ended.
   int forwarded_signal_ = 0;     // A signal that arrived while the command ran.

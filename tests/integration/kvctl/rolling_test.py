@@ -11,7 +11,7 @@ from pathlib import Path
 from harness import KVCTL, PATIENCE, Cluster, await_that
 from harness.rolling import Rolled, rolling
 
-USAGE, NOT_FOUND, HELD, UNSAFE, DEGRADED, NO_PROGRAM = 2, 3, 4, 10, 12, 127
+USAGE, NOT_FOUND, HELD, UNSAFE, DEGRADED, NO_PROGRAM, SSH_FAILED = 2, 3, 4, 10, 12, 127, 255
 
 
 class RollingTest(unittest.TestCase):
@@ -46,6 +46,7 @@ class RollingTest(unittest.TestCase):
         touch = ("touch", str(self.folder / "ran"))
         self.kvctl("rolling", *touch, code=USAGE)
         self.kvctl("rolling", "n1", "--", code=USAGE)
+        self.kvctl("rolling", "--continue", "--start-over", "--", *touch, code=USAGE)
         self.assertIn("the members are n1",
                       self.kvctl("rolling", "n1", "n9", "--", *touch, code=NOT_FOUND))
         self.assertIn("No command was run", self.kvctl("rolling", "--", *touch, code=UNSAFE))
@@ -54,7 +55,9 @@ class RollingTest(unittest.TestCase):
 
     def test_it_stops_at_each_failure_and_continues(self) -> None:
         self.start("n1", "n2", "n3")
-        for step in (self.a_command_fails, self.the_same_command_continues,
+        for step in (self.a_command_fails, self.a_repeated_run_skips_no_node,
+                     self.a_run_continues_on_request, self.ssh_fails_with_or_without_a_reboot,
+                     self.a_node_does_not_stay_up,
                      self.ctrl_c_ends_a_new_run, self.a_second_node_fails,
                      self.a_command_restarts_nothing, self.a_command_hangs):
             print(step.__name__, flush=True)
@@ -76,12 +79,39 @@ class RollingTest(unittest.TestCase):
         self.assertEqual((self.first.code, len(self.first.turns)), (42, 2))
         self.assertIn(f"Done: {restarted[0]}. Left: ", self.first.said)
 
-    def the_same_command_continues(self) -> None:
-        second = self.roll(self.restart, at="n2")
+    def a_repeated_run_skips_no_node(self) -> None:
+        done = self.first.turns[0]
+        self.first = self.roll(lambda node: self.restart(node) if node == done else 42)
+        self.assertEqual((self.first.code, self.first.turns[0]), (42, done))
+
+    def a_run_continues_on_request(self) -> None:
+        second = self.roll(self.restart, "--continue", at="n2")
         self.assertEqual(second.code, 0)
         self.assertCountEqual(self.first.turns[:1] + second.turns, self.cluster.nodes)
         self.assertEqual(self.kvctl("keys"), "")
         await_that("no maintenance is left", lambda: not self.in_maintenance())
+
+    def ssh_fails_with_or_without_a_reboot(self) -> None:
+        def act(node: str) -> int:
+            if node == "n2":
+                self.restart(node)
+            return SSH_FAILED
+
+        rolled = self.roll(act, "n2", "n3")
+        self.assertEqual((rolled.code, rolled.turns), (SSH_FAILED, ["n2", "n3"]))
+        self.kvctl("maintenance", "n3", "--end")
+
+    def a_node_does_not_stay_up(self) -> None:
+        def crash_when_settling(line: str) -> None:
+            if "must stay up" in line:
+                self.cluster.kill("n2")
+                self.cluster.start("n2")
+
+        rolled = rolling(KVCTL, self.cluster.endpoints("n1"), self.restart, "n2", "n3",
+                         "--settle=1h", on_line=crash_when_settling)
+        self.assertEqual((rolled.code, rolled.turns), (DEGRADED, ["n2"]))
+        self.assertIn("n2 has restarted again", rolled.said)
+        self.kvctl("maintenance", "n2", "--end")
 
     def ctrl_c_ends_a_new_run(self) -> None:
         with subprocess.Popen([KVCTL, "-e", self.cluster.endpoints(), "rolling", "--", "sh", "-c",

@@ -118,6 +118,43 @@ TEST(RestartWatchTest, WaitsForAsLongAsTheNodeCatchesUp) {
   EXPECT_TRUE(observe(50min, 810));
 }
 
+TEST(RestartWatchTest, ARestartBeforeAScheduledRebootDoesNotCount) {
+  client::ClusterStatus status = NodesUpFor(5s);
+  status.nodes[0].load.value().shutdown_scheduled = true;
+  RestartWatch watch("n1", 0s, 15min, 0s);
+  EXPECT_EQ(watch.Observe(status, 10s), RestartWatch::Phase::kAwaitsShutdown);
+  EXPECT_FALSE(watch.IsOverdue(10min));
+  EXPECT_EQ(watch.Observe(NodesUpFor(5s), 10min), RestartWatch::Phase::kRestarted);
+}
+
+TEST(RelapseWatchTest, FindsOnlyAWatchedNodeThatRunsALaterProcess) {
+  RelapseWatch watch;
+  watch.Add("n2", NodesUpFor(5s), 1h);
+  EXPECT_EQ(watch.FindRelapse(NodesUpFor(44s), 1h + 40s), std::nullopt);
+  EXPECT_EQ(watch.FindRelapse(NodesUpFor(10h), 11h), std::nullopt);
+  watch.Add("n2", NodesUpFor(1s), 1h + 41s);
+  EXPECT_EQ(watch.FindRelapse(NodesUpFor(1s), 1h + 41s), "n2");
+  EXPECT_EQ(watch.FindRelapse(NodesUpFor(10min), 1h + 11min), "n2");
+}
+
+TEST(RollingProgressTest, OnlyTheRequestedNodesCountForTheirReleases) {
+  client::ClusterStatus status = NodesUpFor(1h);
+  status.nodes[0].load.value().version = "new";
+  EXPECT_EQ(NodesByRelease({}, status).size(), 2U);
+  EXPECT_EQ(NodesByRelease({.nodes = {"n2", "n3"}}, status).size(), 1U);
+}
+
+TEST(RollingProgressTest, OnlyANewReleaseMustSettleUnlessATimeIsGiven) {
+  client::ClusterStatus status = NodesUpFor(1h);
+  EXPECT_EQ(TimeToSettle({}, "old", "old", status), 0s);
+  EXPECT_EQ(TimeToSettle({}, "old", "new", status), 60s);
+  EXPECT_EQ(TimeToSettle({.settle = 0s}, "old", "new", status), 0s);
+  EXPECT_EQ(TimeToSettle({.settle = 5s}, "old", "old", status), 5s);
+  EXPECT_EQ(TimeToSettle({}, "", "old", status), 0s);
+  status.nodes[0].load.value().version = "new";
+  EXPECT_EQ(TimeToSettle({}, "", "new", status), 60s);
+}
+
 TEST(NodeCommandTest, FillsInTheNodeButLeavesTheShellsVariables) {
   client::NodeStatus node = NodesUpFor(1h).nodes[1];
   node.address = "[fd00::2]:7400";
