@@ -144,7 +144,7 @@ class Admin {
                                           const ClaimOptions& options = {}) const;
 
   // Keeps the copy from beginning an update for `duration`, at most a minute, so that the standby
-  // can be promoted between two updates. Zero ends the pause. Needs the right `admin`.
+  // can be promoted or read between two updates. Zero ends the pause. Needs the right `admin`.
   Result<StandbyState> PauseStandbyCopy(const Standby& standby, Duration duration,
                                         const ClaimOptions& options = {}) const;
 

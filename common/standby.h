@@ -41,7 +41,7 @@ struct StandbyState {
   uint64_t sequence = 0;
 
   bool is_mid_update = false;  // The standby may have a part of the changes after `complete_at`.
-  bool is_paused = false;      // The copy may not begin an update, because a promotion is near.
+  bool is_paused = false;      // The copy may not begin an update, for a promotion or a backup.
 
   friend bool operator==(const StandbyState&, const StandbyState&) = default;
 };

@@ -22,7 +22,7 @@ kvd_module(client/kvctl COLD
           health/slow_node.cc
           bulk/bulk.cc bulk/bulk_writer.cc bulk/collection_writer.cc bulk/impact.cc
           bulk/undo_journal.cc bulk/undo_record.cc bulk/undo_recorder.cc
-          bulk/whole_key.cc bulk/large_string.cc bulk/scan_deleter.cc
+          bulk/whole_key.cc bulk/large_string.cc bulk/scan_deleter.cc bulk/between_updates.cc
           events/commands_events.cc events/read_events.cc events/repair_counter.cc
           keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc keys/lock_guard.cc

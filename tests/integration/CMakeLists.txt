@@ -20,6 +20,7 @@ kvd_test(integration_test EXCEPTIONS SEPARATE
   LONG BackupFaultsTest.* DamageTest.WithThreeReplicas* DamageTest.ANodeThatCannot*
        ExpiryOnNodesTest.CountersStayExact* FailoverTest.*ARollingRestart
        FailoverTest.*DifferentlyManyShards* FailoverTest.*NodesFreeze GrowthTest.* HostsTest.*
+       PromoteTest.AStandbyWithAPartOfAnUpdate*
        ReshapingTest.NobodyNotices* ScanClusterTest.UntouchedKeys* SignalTest.ACleanStopUnderWriters*
        SmallerDiskTest.* TransactionFaultsTest.* TwoOfFiveTest.* WatchFaultsTest.*)
 

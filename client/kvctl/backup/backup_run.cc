@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "client/kvctl/bulk/between_updates.h"
 #include "client/partition_reader.h"
 #include "common/bytes.h"
 #include "common/features.h"
@@ -16,10 +18,29 @@ namespace kvd::kvctl {
 client::Result<BackupRun::SharedCut> BackupRun::AcquireCut(Duration timeout) {
   const absl::MutexLock lock(&mu_);
   if (cut_ != nullptr || !options_.is_one_state) return cut_;
-  auto taken = TakeCut(std::min(session_.TimeLeft().value_or(timeout), timeout));
+  auto taken = TakeWholeCut(std::min(session_.TimeLeft().value_or(timeout), timeout));
   done_ = {};
   if (taken.ok()) cut_ = *taken;
   return taken;
+}
+
+client::Result<BackupRun::SharedCut> BackupRun::TakeWholeCut(Duration timeout) {
+  if (failure_) return client::Error{.message = failure_->message};
+  const auto status = session_.cluster().GetStatus({timeout});
+  if (!status.ok()) return status.error();
+  const std::vector<Standby> standbys = StandbysIn({.prefix = head_.series.prefix}, *status);
+  SharedCut cut;
+  const auto take = [&]() -> std::optional<client::Error> {
+    auto taken = TakeCut(timeout);
+    if (!taken.ok()) return taken.error();
+    cut = *std::move(taken);
+    return std::nullopt;
+  };
+  const auto refusal = TakeBetweenUpdates(session_, standbys, "--no-cut", take);
+  if (!refusal.ok()) return refusal.error();
+  failure_ = *refusal;
+  if (failure_) return client::Error{.message = failure_->message};
+  return cut;
 }
 
 // A cut is preferred, because it survives a failover and lasts for a day. But it needs the right to

@@ -63,6 +63,9 @@ class BackupRun {
   [[nodiscard]] uint64_t rate() const { return options_.rate; }
 
  private:
+  // Takes a cut between two updates of the standbys. If none comes, the whole run gives up.
+  [[nodiscard]] client::Result<SharedCut> TakeWholeCut(Duration timeout)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] client::Result<SharedCut> TakeCut(Duration timeout) const;
   void NoteLocked(std::string_view text) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

@@ -12,9 +12,11 @@
 #include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "client/backup/spool.h"
 #include "client/files/file.h"
+#include "client/kvctl/bulk/between_updates.h"
 #include "client/kvctl/bulk/bulk.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
@@ -25,6 +27,7 @@
 #include "client/kvctl/transfer/export_collections.h"
 #include "client/kvctl/transfer/export_file.h"
 #include "client/kvctl/transfer/export_format.h"
+#include "client/snapshot.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -59,6 +62,42 @@ Result<> CheckExportName(const std::string& name) {
   if (!name.ends_with(':')) return Ok();
   return UsageFailure(fmt::format(
       "export: FILE {0} looks like a prefix; did you mean --prefix {0}?", config::InQuotes(name)));
+}
+
+// A user who has asked for stale keys, or for keys of several moments, expects no more.
+bool AsksForOneMoment(const client::ScanOptions& options) {
+  return options.atomic != false && options.consistency != client::Consistency::kStale;
+}
+
+// Returns nullopt if the range has no keys of a standby, so that any moment will do.
+Result<std::optional<client::Snapshot>> SnapshotOfStandbys(Session& session,
+                                                           const client::KeyRange& range) {
+  const auto status = session.cluster().GetStatus({.timeout = BulkTimeout(session)});
+  if (!status.ok()) return BulkFailure(session, status.error());
+  std::optional<client::Snapshot> snapshot;
+  const std::vector<Standby> standbys = StandbysIn(range, *status);
+  if (standbys.empty()) return snapshot;
+  session.Widen(*status);
+  if (status->cluster_id) session.Pin(*status->cluster_id);
+  const auto take = [&]() -> std::optional<client::Error> {
+    auto taken = session.cluster().Snapshot({range}, {.timeout = PageTimeout(session)});
+    if (!taken.ok()) return taken.error();
+    snapshot.emplace(*std::move(taken));
+    return std::nullopt;
+  };
+  KVD_ASSIGN_OR_RETURN(const std::optional<Failure> refusal, BulkRetrier(session).Run([&] {
+    return TakeBetweenUpdates(session, standbys, "--no-atomic", take);
+  }));
+  if (refusal) return *refusal;
+  return snapshot;
+}
+
+Result<> WalkToExport(Session& session, RangeQuery query, std::string_view title,
+                      const PageVisitor& visit) {
+  if (!AsksForOneMoment(query.options)) return WalkRange(session, query, title, visit);
+  KVD_ASSIGN_OR_RETURN(const auto snapshot, SnapshotOfStandbys(session, query.range));
+  if (snapshot) query.options.snapshot = snapshot->token();
+  return WalkRange(session, query, title, visit);
 }
 
 // A stream cannot take lines back, so `spool` holds each collection until it is complete.
@@ -109,7 +148,7 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
     return print(format.Encode(page.entries, std::exchange(is_first, false)));
   };
   const LastWords words(InterruptedText(session, kIncomplete));
-  Result<> result = WalkRange(session, query, shows_lines ? "" : "exporting", write);
+  Result<> result = WalkToExport(session, query, shows_lines ? "" : "exporting", write);
   if (cannot_print) return result;  // The error from Print() already includes kIncomplete.
   if (result.ok())
     result = FromLocal(file.is_open() ? file.Finish() : session.console().FinishOut());
@@ -142,7 +181,7 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
     return AppendPage(session, page, walk, format, file);
   };
   const LastWords words(InterruptedText(session, "to continue: --resume"));
-  Result<> result = WalkRange(session, query, "exporting", write);
+  Result<> result = WalkToExport(session, query, "exporting", write);
   if (result.ok()) result = FromLocal(file.Finish());
   if (!result.ok()) {
     if (!file.is_begun() || result.status().reason == "LARGE_COLLECTION") return result;
@@ -155,9 +194,8 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
   return session.Print(nlohmann::ordered_json{{"exported", file.keys()}}.dump() + "\n", done);
 }
 
-// A user who has asked for stale keys, or for keys of several moments, expects no more.
 void WarnOfTwoStates(Session& session, const client::ScanOptions& options) {
-  if (options.atomic == false || options.consistency == client::Consistency::kStale) return;
+  if (!AsksForOneMoment(options)) return;
   session.Warn(
       "TWO_STATES",
       "the rest of the file is of a later moment than its beginning, so it may have a part "

@@ -1,5 +1,5 @@
-// kvctl promote beside a copy of transactions. Each transaction sets all accounts to one number, so
-// a standby with a part of one has accounts that differ.
+// kvctl promote, backup and export beside a copy of transactions. Each transaction sets all
+// accounts to one number, so a standby with a part of one has accounts that differ.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -165,6 +166,52 @@ TEST_F(PromoteTest, APromotionBesideABusyCopyFallsBetweenTwoUpdates) {
   ExpectWholePromotion();
   EXPECT_EQ(copy_->Wait(kTimeout), 10) << copy_->err();
   EXPECT_FALSE(std::filesystem::exists(state_ + ".update"));
+}
+
+TEST_F(PromoteTest, AnExportThatBeginsWithinAnUpdateWaitsForItsEnd) {
+  const std::jthread writer = KeepTransacting();
+  const auto deadline = std::chrono::steady_clock::now() + kTimeout;
+  for (copy_->Signal(SIGSTOP); !StateInTarget().is_mid_update; copy_->Signal(SIGSTOP)) {
+    ASSERT_TRUE(std::chrono::steady_clock::now() < deadline);
+    copy_->Signal(SIGCONT);
+    while (!StateInTarget().is_mid_update) ASSERT_TRUE(std::chrono::steady_clock::now() < deadline);
+  }
+  Process exporting({.command = {KvctlBinary(), "-e", target_.endpoints(), "export"}});
+  ASSERT_TRUE(Eventually([&] { return StateInTarget().is_paused; })) << exporting.err();
+  copy_->Signal(SIGCONT);
+  ASSERT_EQ(exporting.Wait(kTimeout), 0) << exporting.err();
+  std::multiset<std::string> values;
+  std::istringstream lines(exporting.out());
+  for (std::string line; std::getline(lines, line);) {
+    values.insert(nlohmann::json::parse(line).at("value").get<std::string>());
+  }
+  ASSERT_THAT(values, SizeIs(kAccounts));
+  EXPECT_EQ(*values.begin(), *values.rbegin());
+}
+
+TEST_F(PromoteTest, AStandbyWithAPartOfAnUpdateIsBackedUpOrExportedOnlyOnRequest) {
+  ASSERT_NO_FATAL_FAILURE(InterruptAnUpdate());
+  const std::string folder = target_.folder() / "backups";
+  const auto expect_refused = [&](std::vector<std::string> words, const std::string& option) {
+    const Finished refused = target_.Kvctl(words);
+    EXPECT_EQ(refused.code, 10) << refused;
+    EXPECT_THAT(refused.err, HasSubstr("stopped within an update"));
+    EXPECT_THAT(refused.err, HasSubstr("add " + option));
+    words.push_back(option);
+    EXPECT_EQ(target_.Kvctl(std::move(words)).code, 0);
+  };
+  {
+    // Each refusal takes ten seconds, so they run side by side.
+    const std::jthread backup([&] { expect_refused({"backup", "create", folder}, "--no-cut"); });
+    expect_refused({"export"}, "--no-atomic");
+  }
+  EXPECT_EQ(target_.Kvctl({"export", "--prefix", "other/"}).code, 0);
+
+  LiftTheTargetsLimit();
+  StartCopy();
+  ASSERT_TRUE(CopySays("following")) << copy_->err();
+  const Finished whole = target_.Kvctl({"backup", "create", folder});
+  EXPECT_EQ(whole.code, 0) << whole;
 }
 
 TEST_F(PromoteTest, ASignalLetsTheCopyFinishItsUpdate) {
