@@ -170,6 +170,18 @@ std::optional<std::string> KeySearch::FindKey(const Manifest& manifest) {
   return std::nullopt;
 }
 
+std::optional<uint64_t> KeySearch::CountKeys(const Manifest& manifest) const {
+  uint64_t count = 0;
+  for (const PartitionRecord& partition : manifest.partitions) {
+    for (const Digest& digest : partition.key_lists) {
+      const auto list = folder_.ReadKeyList(digest);
+      if (!list.ok() || !goes_on_()) return std::nullopt;
+      for (const ListedKey& key : list->keys) count += !key.part && is_wanted_(key) ? 1 : 0;
+    }
+  }
+  return count;
+}
+
 std::optional<std::string> KeySearch::FindOlderBackup(const Backup& backup) {
   const std::vector<ManifestId>& ids = folder_.backups();
   auto at = std::ranges::find(ids, backup.id.name, &ManifestId::name);

@@ -101,6 +101,9 @@ class KeySearch {
 
   [[nodiscard]] std::optional<std::string> FindKey(const Manifest& manifest);
 
+  // Counts the wanted keys. Returns nullopt if a key list is damaged, or the search has ended.
+  [[nodiscard]] std::optional<uint64_t> CountKeys(const Manifest& manifest) const;
+
   // Returns the name of the latest backup of the same cluster before `backup` that has such a key.
   [[nodiscard]] std::optional<std::string> FindOlderBackup(const Backup& backup);
 

@@ -14,7 +14,7 @@ EXIT_CODES = {"kvctl": "client/kvctl/cli/exit_code.h", "kvd": "server/daemon/pro
 
 # The reason of a Failure, with or without the name of the field, or of a warning.
 KVCTL_REASON = re.compile(
-    r'(?:\.reason =|ExitCode::k\w+,|Warn\(|surprise\(|surprises\.push_back\(\s*\{|Surprise\{)'
+    r'(?:\.reason =|ExitCode::k\w+,|Warn\(|surprises\.push_back\(\s*\{|Surprise\{)'
     r'\s*"([A-Z_]+)"')
 FAILURES = "client/kvctl/cli/failure.cc"
 

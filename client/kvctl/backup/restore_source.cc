@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <deque>
 #include <utility>
 #include <vector>
@@ -21,6 +22,7 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr size_t kNamedDamagedFiles = 10;
+constexpr uint64_t kFewLostKeys = 5;
 
 // Whether the keys fell before the backup at `at`, and went on to fall by half. Of the latest
 // backup only the first is known, so it must have lost a tenth within an hour.
@@ -149,20 +151,52 @@ std::optional<Surprise> RestoreSource::FindMassDeletion() const {
     counts.push_back({id, found->keys(), found->started_at});
   }
   const backup::KeyHistory all = counts;
-  const auto surprise = [&](const char* code, std::string_view fact, size_t last) {
-    const backup::KeyCount& whole = backup::StartOfFall(all.first(last + 1));
-    return Surprise{code, fmt::format("{} {}: it has {}, and {} has {}; to take that one, {}",
-                                      chosen_.id.name, fact, Plural(all[at].keys, "key"),
-                                      whole.id.name, whole.keys, HowToTake(whole.id.name))};
-  };
   if (IsWithinDeletion(all, at)) {
-    return {surprise("BACKUP_DURING_DELETION", "was probably made during a mass deletion", at)};
+    const KeyLoss loss = CountLossSince(backup::StartOfFall(all.first(at + 1)));
+    // A prefix that loses a few keys meanwhile is no part of the deletion.
+    if (loss.keys + std::max(loss.earlier_keys / 100, kFewLostKeys) < loss.earlier_keys ||
+        !loss.is_of_scope) {
+      return Surprise{"BACKUP_DURING_DELETION",
+                      DescribeLoss("was probably made during a mass deletion", loss)};
+    }
   }
   for (size_t earlier = at; earlier-- > 0;) {
     if (!HasFarFewerKeys(all[at].keys, all[earlier].keys)) continue;
-    return {surprise("FAR_FEWER_KEYS", "has far fewer keys than an earlier backup", earlier)};
+    const KeyLoss loss = CountLossSince(backup::StartOfFall(all.first(earlier + 1)));
+    if (!HasFarFewerKeys(loss.keys, loss.earlier_keys)) break;
+    return Surprise{"FAR_FEWER_KEYS",
+                    DescribeLoss("has far fewer keys than an earlier backup", loss)};
   }
   return {};
+}
+
+// Only the keys to restore matter. If they cannot be counted, the totals stand in for them.
+RestoreSource::KeyLoss RestoreSource::CountLossSince(const backup::KeyCount& earlier) const {
+  KeyLoss totals{earlier.id.name, earlier.keys, manifest().keys()};
+  const backup::RestoreScope& scope = request_.scope;
+  if (manifest().series.prefix.starts_with(scope.prefix) && !scope.only_database_zero)
+    return totals;
+  const backup::KeySearch search(
+      *folder_, [&](const backup::ListedKey& key) { return scope.Has(key.key); },
+      [&] { return !session_.IsOutOfTime(); });
+  const auto of_earlier = folder_->ReadManifest(earlier.id);
+  const auto before = of_earlier.ok() ? search.CountKeys(*of_earlier) : std::nullopt;
+  const auto after = search.CountKeys(manifest());
+  return before && after ? KeyLoss{earlier.id.name, *before, *after, /*is_of_scope=*/true} : totals;
+}
+
+// A restore that overwrites nothing cannot harm, and the earlier backup lacks the newest keys.
+std::string RestoreSource::DescribeLoss(std::string_view fact, const KeyLoss& loss) const {
+  const std::string advice =
+      request_.overwrites || line_.Has("backup")
+          ? "to take that one, " + HowToTake(loss.earlier)
+          : fmt::format(
+                "restore this one first ({}), and then, if keys were deleted by mistake, "
+                "that one ({})",
+                HowToTake(chosen_.id.name), HowToTake(loss.earlier));
+  return fmt::format("{} {}: it has {}{}, and {} has {}; {}", chosen_.id.name, fact,
+                     Plural(loss.keys, "key"), loss.is_of_scope ? " to restore" : "", loss.earlier,
+                     loss.earlier_keys, advice);
 }
 
 backup::RestoreScope RestoreSource::CoveredScope() const {

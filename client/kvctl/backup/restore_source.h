@@ -3,13 +3,16 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/backup/folder.h"
+#include "client/backup/key_loss.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
 #include "client/backup/spool.h"
@@ -56,6 +59,17 @@ class RestoreSource {
   [[nodiscard]] backup::RestoreScope CoveredScope() const;
 
  private:
+  // How many keys an earlier backup has, and how many the chosen one has.
+  struct KeyLoss {
+    std::string earlier;
+    uint64_t earlier_keys = 0;
+    uint64_t keys = 0;
+    // Whether the numbers count only the keys that the restore takes.
+    bool is_of_scope = false;
+  };
+
+  [[nodiscard]] KeyLoss CountLossSince(const backup::KeyCount& earlier) const;
+  [[nodiscard]] std::string DescribeLoss(std::string_view fact, const KeyLoss& loss) const;
   [[nodiscard]] StatusOr<std::string> ReadPipe();
   [[nodiscard]] std::optional<Surprise> FindMassDeletion() const;
   [[nodiscard]] std::string HowToTake(const std::string& name) const;

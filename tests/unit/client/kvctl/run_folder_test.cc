@@ -160,6 +160,18 @@ TEST_F(RunFolderTest, ABackupFromAfterAMassDeletionIsRestoredOnlyByName) {
   Out({"restore", dir_, "--backup", whole});
 }
 
+TEST_F(RunFolderTest, ARestoreOfAPrefixIsJudgedByThatPrefixAlone) {
+  PutGroups("abcde");
+  const std::string whole = BackUp();
+  Out({"del", "--prefix", "b1", "--yes"});
+  Out({"del", "--prefix", "b2", "--yes"});
+  const std::string latest = BackUpWithout("cde");
+  Out({"restore", dir_, "--prefix", "a"});
+  const std::string refusal = Err(ExitCode::kUnsafe, {"restore", dir_, "--prefix", "b"});
+  EXPECT_THAT(refusal, HasSubstr("it has 18 keys to restore, and " + whole + " has 40"));
+  EXPECT_LT(refusal.find("--backup " + latest), refusal.find("--backup " + whole));
+}
+
 TEST_F(RunFolderTest, SkipDamagedRestoresWhatIsSoundAndIsNoSuccess) {
   Out({"put", "lost", "1"});
   const backup::ManifestId first{BackUp()};
