@@ -5,6 +5,7 @@ import hashlib
 import itertools
 import json
 import os
+import re
 import select
 import shlex
 import shutil
@@ -144,17 +145,38 @@ class HeldByTheCluster(AccessCase):
         self.expect("access grant client/temp read,write --prefix pay/ --db 1")
         self.assertEqual(client("flushdb"), "OK")
 
-    def test_a_fingerprint_is_told_from_the_hash_of_a_key(self):
+    def test_a_fingerprint_revokes_its_key_and_an_unknown_hash_needs_an_option(self):
         issue(self.folder, "client", "lost")
         self.addCleanup(shutil.rmtree, self.folder / "client")
         (self.folder / "client/lost~1").mkdir(parents=True)
         pem = (self.folder / "lost.pem").read_text()
         (self.folder / "client/lost~1/cert.pem").write_text(pem)
         fingerprint = hashlib.sha256(ssl.PEM_cert_to_DER_cert(pem)).hexdigest()
-        self.expect(f"access revoke sha256:{fingerprint}", says="--certificate client/lost~1/")
-        self.expect(f"access revoke sha256:{'1' * 64} -o json", says="KEY_UNKNOWN")
         key = json.loads(self.expect("cert show lost.pem -o json"))["key"]
+        self.expect(f"access revoke sha256:{fingerprint}")
+        self.assertIn(key, self.shown()["revoked"])
         self.assertEqual(self.ask(f"-q access revoke {key}").stderr, "")
+        self.expect(f"access unrevoke sha256:{fingerprint}")
+        self.assertNotIn(key, self.shown()["revoked"])
+
+        unknown = f"sha256:{'1' * 64}"
+        self.expect(f"access revoke {unknown} -o json", 10, says="KEY_UNKNOWN")
+        self.assertNotIn(unknown, self.shown()["revoked"])
+        self.expect(f"access revoke {unknown} --unlisted")
+        self.assertIn(unknown, self.shown()["revoked"])
+
+    def test_the_policy_of_another_cluster_gets_the_identities_of_this_one(self):
+        self.admit("moved")
+        exported = self.expect("access export")
+        own = re.findall(r"kvd://[^/]+/", exported)[0]
+        rules = self.shown()["rules"]
+        self.expect("access remove client/moved --prefix moved/")
+        (self.folder / "two.yaml").write_text(
+            exported.replace(own, "kvd://first/", 1).replace(own, "kvd://second/"))
+        self.expect("access import --file two.yaml", 2, says="is nobody of this cluster")
+        (self.folder / "other.yaml").write_text(exported.replace(own, "kvd://first/"))
+        self.expect("access import --file other.yaml", says=f"kvd://first/ becomes {own}")
+        self.assertEqual(self.shown()["rules"], rules)
 
     def test_other_clients_notice_no_change(self):
         def counting(node):

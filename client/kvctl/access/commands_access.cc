@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,9 +16,11 @@
 #include "client/kvctl/access/commands.h"
 #include "client/kvctl/access/password.h"
 #include "client/kvctl/access/policy_editor.h"
+#include "client/kvctl/access/policy_restore.h"
 #include "client/kvctl/access/policy_rollout.h"
 #include "client/kvctl/access/render_access.h"
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/impact.h"
 #include "client/kvctl/cert/bundle.h"
 #include "client/kvctl/cert/x509.h"
 #include "client/kvctl/cli/arguments.h"
@@ -124,23 +127,34 @@ Result<std::string> RulePrefixOf(const CommandLine& line) {
   return PrefixInDatabaseOf(typed, line);
 }
 
-// Other tools print the hash of a whole certificate, which looks like that of its key.
-void WarnOfUnknownKey(Session& session, const std::string& hash,
-                      const std::map<std::string, CertificateFacts>& known) {
+using KnownCertificates = std::map<std::string, CertificateFacts>;
+
+// Other tools print the hash of a whole certificate, which looks like that of its key, and which
+// the nodes do not compare. Returns the hash of the key that either kind stands for, if it is
+// known.
+std::optional<std::string> KnownKeyOf(const std::string& hash, const KnownCertificates& known) {
   for (const auto& [file, facts] : known) {
-    if (facts.key == hash) return;
-    if (facts.fingerprint != hash) continue;
-    return session.Warn("KEY_UNKNOWN",
-                        fmt::format("{} is the fingerprint of a certificate, not of its key, and "
-                                    "stops nobody; run: kvctl access revoke --certificate {}",
-                                    hash, file));
+    if (facts.key == hash || facts.fingerprint == hash) return facts.key;
   }
-  session.Warn(
+  return std::nullopt;
+}
+
+Surprise UnknownKey(const std::string& hash) {
+  return Surprise{
       "KEY_UNKNOWN",
-      fmt::format(
-          "kvctl knows no client or admin with the key {}; the fingerprint of a certificate, or a "
-          "node's key, stops nobody: compare it with kvctl cert show FILE",
-          hash));
+      fmt::format("kvctl knows no client or admin with the key {}, and the fingerprint of a "
+                  "certificate or a node's key would stop nobody; compare it with the key that "
+                  "kvctl cert show FILE prints, or run kvctl access revoke --certificate FILE",
+                  hash),
+      "add --unlisted"};
+}
+
+// The cluster explains what is wrong with a malformed hash.
+bool IsWellFormedHash(std::string_view name) {
+  constexpr size_t kDigits = 64;
+  return name.starts_with(config::kKeyHashPrefix) &&
+         name.size() == config::kKeyHashPrefix.size() + kDigits &&
+         name.find_first_not_of("0123456789abcdef", config::kKeyHashPrefix.size()) == name.npos;
 }
 
 struct RevokedName {
@@ -211,9 +225,13 @@ Result<> AccessRemove(Session& session, const CommandLine& line) {
 
 Result<> AccessRevoke(Session& session, const CommandLine& line) {
   const auto revoke = [&](PolicyEditor& editor) -> Result<> {
-    KVD_ASSIGN_OR_RETURN(const RevokedName revoked, RevokedNameOf(line, editor.uri_prefix()));
-    if (revoked.owner.empty() && revoked.name.starts_with(config::kKeyHashPrefix)) {
-      WarnOfUnknownKey(session, revoked.name, CertificatesBeside(OwnCertificateFile(session)));
+    KVD_ASSIGN_OR_RETURN(RevokedName revoked, RevokedNameOf(line, editor.uri_prefix()));
+    if (revoked.owner.empty() && IsWellFormedHash(revoked.name)) {
+      const auto key = KnownKeyOf(revoked.name, CertificatesBeside(OwnCertificateFile(session)));
+      if (!key && !line.Has("unlisted")) {
+        return WithPrefix("access not changed: ", RefusalFor(UnknownKey(revoked.name)));
+      }
+      revoked.name = key.value_or(revoked.name);
     }
     editor.RemarkOnPassword(revoked.owner);
     return editor.Revoke(revoked.name, line.Has("unlisted"));
@@ -224,7 +242,9 @@ Result<> AccessRevoke(Session& session, const CommandLine& line) {
 Result<> AccessUnrevoke(Session& session, const CommandLine& line) {
   const auto unrevoke = [&](PolicyEditor& editor) -> Result<> {
     KVD_ASSIGN_OR_RETURN(const RevokedName revoked, RevokedNameOf(line, editor.uri_prefix()));
-    return editor.Unrevoke(revoked.name);
+    const bool is_stored = std::ranges::contains(editor.policy().revoked, revoked.name);
+    const auto key = KnownKeyOf(revoked.name, CertificatesBeside(OwnCertificateFile(session)));
+    return editor.Unrevoke(key && !is_stored ? *key : revoked.name);
   };
   return ChangePolicy(session, line, {.files = PolicyChange::Files::kStay, .edit = unrevoke});
 }
@@ -268,13 +288,19 @@ Result<> AccessExport(Session& session, const CommandLine& /*line*/) {
 Result<> AccessImport(Session& session, const CommandLine& line) {
   const std::string* file = line.Value("file");
   if (file == nullptr) return UsageFailure("access import: from where? Give --file FILE");
-  KVD_ASSIGN_OR_RETURN(const config::AccessPolicy imported, LoadPolicy(*file));
+  KVD_ASSIGN_OR_RETURN(config::AccessPolicy imported, LoadPolicy(*file));
   const auto replace = [&](PolicyEditor& editor) {
+    if (const auto other = TranslateIdentities(imported, editor.uri_prefix()); !other.empty()) {
+      session.Note(fmt::format("the file is of another cluster, so {} becomes {}", Visible(other),
+                               Visible(editor.uri_prefix())));
+    }
+    // An export may name keys whose certificates are elsewhere, so those are only warned of.
     const auto known = CertificatesBeside(OwnCertificateFile(session));
-    for (const std::string& name : imported.revoked) {
-      const bool is_new = std::ranges::count(editor.policy().revoked, name) == 0;
-      if (is_new && name.starts_with(config::kKeyHashPrefix))
-        WarnOfUnknownKey(session, name, known);
+    for (std::string& name : imported.revoked) {
+      if (!IsWellFormedHash(name) || std::ranges::contains(editor.policy().revoked, name)) continue;
+      const auto key = KnownKeyOf(name, known);
+      if (!key) session.Warn("KEY_UNKNOWN", UnknownKey(name).message);
+      name = key.value_or(name);
     }
     return editor.Import(imported);
   };
@@ -295,7 +321,7 @@ constexpr std::array kAccessVerbs = {
                " IDENTITY RIGHTS --prefix PREFIX|--all-keys [--db N] [--unlisted]"},
     AccessVerb{"remove", AccessRemove, 1, 1, " IDENTITY --prefix PREFIX|--all-keys [--db N]"},
     AccessVerb{"revoke", AccessRevoke, 0, 1,
-               " IDENTITY [--unlisted] | sha256:HEX | --certificate FILE"},
+               " IDENTITY|sha256:HEX [--unlisted] | --certificate FILE"},
     AccessVerb{"unrevoke", AccessUnrevoke, 0, 1, " IDENTITY | sha256:HEX | --certificate FILE"},
     AccessVerb{"user", AccessUser, 1, 1,
                " IDENTITY [--password-file FILE] [--keep-old] | IDENTITY --remove"},
@@ -380,7 +406,7 @@ CommandSpec AccessCommand() {
                .value = "FILE",
                .text = "revoke: revoke the key of this certificate",
                .once = true},
-              {"unlisted", 0, "", "", "grant, revoke: accept an unknown identity"},
+              {"unlisted", 0, "", "", "grant, revoke: accept an unknown identity or key"},
               {"password-file", 0, "FILE", "", "user: read the password from FILE or stdin (-)"},
               {"keep-old", 0, "", "", "user: keep the old passwords valid"},
               {"remove", 0, "", "", "user: delete the user"},

@@ -39,10 +39,8 @@ void KeepAdminRule(const std::string& caller, const client::NodeAccess& live,
   rules.insert(restored, config::AuthRule{caller, present->allow, ""});
 }
 
-std::string RenamedUri(const std::string& uri, const SavedPolicy& saved,
-                       const client::NodeAccess& live) {
-  if (!uri.starts_with(saved.uri_prefix)) return uri;
-  return live.uri_prefix + uri.substr(saved.uri_prefix.size());
+std::string RenamedUri(const std::string& uri, const std::string& from, const std::string& to) {
+  return uri.starts_with(from) ? to + uri.substr(from.size()) : uri;
 }
 
 }  // namespace
@@ -63,12 +61,30 @@ bool IsOpenToClients(const config::AccessPolicy& policy, std::string_view uri_pr
   return decisive != policy.rules.end() && !decisive->allow.empty();
 }
 
+std::string TranslateIdentities(config::AccessPolicy& policy, const std::string& uri_prefix) {
+  constexpr std::string_view kScheme = "kvd://";
+  std::vector<std::string*> uris;
+  for (config::AuthRule& rule : policy.rules) uris.push_back(&rule.identity);
+  for (std::string& revoked : policy.revoked) uris.push_back(&revoked);
+  std::set<std::string> prefixes;
+  for (const std::string* uri : uris) {
+    if (uri->starts_with(uri_prefix)) return "";
+    const size_t slash = uri->find('/', kScheme.size());
+    if (uri->starts_with(kScheme) && slash != std::string::npos) {
+      prefixes.insert(uri->substr(0, slash + 1));
+    }
+  }
+  if (prefixes.size() != 1) return "";
+  for (std::string* uri : uris) *uri = RenamedUri(*uri, *prefixes.begin(), uri_prefix);
+  return *prefixes.begin();
+}
+
 config::AccessPolicy WithSavedRevocations(const SavedPolicy& saved,
                                           const client::NodeAccess& live) {
   config::AccessPolicy policy = live.policy;
   std::set<std::string> revoked(policy.revoked.begin(), policy.revoked.end());
   for (const std::string& name : saved.policy.revoked) {
-    const std::string renamed = RenamedUri(name, saved, live);
+    const std::string renamed = RenamedUri(name, saved.uri_prefix, live.uri_prefix);
     if (revoked.insert(renamed).second) policy.revoked.push_back(renamed);
   }
   return policy;
@@ -78,7 +94,9 @@ config::AccessPolicy RestoredPolicy(const SavedPolicy& saved, const client::Node
                                     const std::string& caller) {
   config::AccessPolicy policy = WithSavedRevocations(saved, live);
   std::vector<config::AuthRule> rules = saved.policy.rules;
-  for (config::AuthRule& rule : rules) rule.identity = RenamedUri(rule.identity, saved, live);
+  for (config::AuthRule& rule : rules) {
+    rule.identity = RenamedUri(rule.identity, saved.uri_prefix, live.uri_prefix);
+  }
   const bool is_open_default = !HasOwnRules(saved.policy, saved.uri_prefix) &&
                                IsOpenToClients(saved.policy, saved.uri_prefix, "");
   if (!saved.policy.is_adopted && (is_open_default || rules == policy.rules)) return policy;

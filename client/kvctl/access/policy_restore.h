@@ -1,4 +1,4 @@
-// Decides which access policy a cluster gets from a backup.
+// Decides which access policy a cluster gets from a backup, or from the export of another cluster.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -22,6 +22,10 @@ struct SavedPolicy {
 // Whether one rule admits every client to all keys that begin with `prefix`.
 [[nodiscard]] bool IsOpenToClients(const config::AccessPolicy& policy, std::string_view uri_prefix,
                                    const std::string& prefix);
+
+// If `policy` names one cluster, as kvd://NAME/, and that is not the cluster of `uri_prefix`, gives
+// its identities `uri_prefix` instead. Returns the prefix that was replaced, or an empty string.
+std::string TranslateIdentities(config::AccessPolicy& policy, const std::string& uri_prefix);
 
 // Returns the live policy, with the saved revocations added.
 [[nodiscard]] config::AccessPolicy WithSavedRevocations(const SavedPolicy& saved,
