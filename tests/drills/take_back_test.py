@@ -94,7 +94,7 @@ class TwoClusters(unittest.TestCase):
     def contents(self):
         """For each key its value, parts and expiry time."""
         keys = defaultdict(list)
-        for line in self.kvctl("export", "-").stdout.splitlines():
+        for line in self.kvctl("export", "--no-atomic", "-").stdout.splitlines():
             record = json.loads(line)
             record.pop("version", None)
             record.pop("expires_in_ms", None)
@@ -136,7 +136,7 @@ class AnyCommand(TwoClusters):
             ((*restore, "--exact", "--db", 3), self.prod),
             ((*restore, "--overwrite", "--prefix", "app:"), self.prod),
             ((*copy, "", "--standby"), self.other),
-            ((*copy, "app:"), self.other),
+            ((*copy, "app:", "--db", 0), self.other),
             (("del", "--prefix", "", "--confirm", "demo", "--undo"), self.prod),
         )[kind]
 

@@ -105,6 +105,7 @@ class LargeValuesTest(ClusterCase):
     def test_kvctl_prints_a_large_string(self):
         value = self.fill(5 * MIB)
         self.assertTrue(self.kvctl("get", "string") == value)
+        self.assertTrue(self.kvctl("scan", "string", "-o", "raw") == b"string\t" + value + b"\n")
         listed = json.loads(self.kvctl("scan", "string", "-o", "json").splitlines()[0])
         self.assertEqual([listed["has_parts"], listed["type"], listed["bytes"]],
                          [True, "string", len(value)])

@@ -131,7 +131,7 @@ Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
   const std::string advice = place == "-" ? "the backup is incomplete" : "run it again to resume";
   const LastWords words(InterruptedText(session, advice));
   KVD_ASSIGN_OR_RETURN(const client::ClusterStatus cluster, ReachAllNodes(session));
-  KVD_RETURN_IF_ERROR(CheckPrefixIsNotElsewhere(session, line, prefix));
+  KVD_RETURN_IF_ERROR(CheckNoDatabaseIsLeftOut(session, line, prefix));
   backup::Manifest head{.series = {cluster.cluster_id.value_or(Uuid{}), prefix},
                         .cluster = cluster.cluster,
                         .started_at = WallClockNow(),
@@ -173,7 +173,6 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
                              before.keys, created.backup.manifest.keys(), Visible(before.id.name)));
   }
   const std::string& prefix = created.backup.manifest.series.prefix;
-  WarnIfDatabaseIsLeftOut(session, line, prefix);
   WarnIfPrefixSplitsLog(session, prefix);
   if (created.backup.manifest.keys() == 0 && !prefix.empty()) {
     session.Note("the backup is empty: no key begins with " + ShowKey(prefix));

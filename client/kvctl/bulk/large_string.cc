@@ -28,4 +28,21 @@ Result<std::optional<client::KeyRoot>> ReadLargeString(WholeKeyReader& reader,
       .version = root.version, .value = std::move(value), .expires_at = root.expires_at});
 }
 
+Result<client::KeyRoot> ReadListedString(WholeKeyReader& reader, const std::string& key,
+                                         std::optional<Version> version) {
+  KVD_ASSIGN_OR_RETURN(std::optional<client::KeyRoot> whole, ReadLargeString(reader, key));
+  if (whole && (!version || whole->version == *version)) return *std::move(whole);
+  return Failure{
+      .reason = "LARGE_COLLECTION",
+      .message = fmt::format("key {} has changed while it was read; try again{}", ShowKey(key),
+                             whole ? ", or accept several moments with --no-atomic" : "")};
+}
+
+Failure MoreThanOneValue(std::string_view key, std::string_view root) {
+  return {.reason = "LARGE_COLLECTION",
+          .message = fmt::format("key {} {} is more than one value; read it at the Redis port, or "
+                                 "copy it with kvctl export",
+                                 ShowKey(key), DescribeLargeCollection(root))};
+}
+
 }  // namespace kvd::kvctl

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "client/kvctl/bulk/whole_key.h"
 #include "client/kvctl/cli/result.h"
@@ -16,5 +17,13 @@ namespace kvd::kvctl {
 // nullopt if the key is not a large string at that moment. Fails if the string is incomplete.
 Result<std::optional<client::KeyRoot>> ReadLargeString(WholeKeyReader& reader,
                                                        const std::string& key);
+
+// The same for a key that was found to be a large string. Fails if it is none any more, or if
+// `version` is set and the key now has another one.
+Result<client::KeyRoot> ReadListedString(WholeKeyReader& reader, const std::string& key,
+                                         std::optional<Version> version);
+
+// The failure of a command that needs the value of a large collection with this root.
+[[nodiscard]] Failure MoreThanOneValue(std::string_view key, std::string_view root);
 
 }  // namespace kvd::kvctl

@@ -11,6 +11,7 @@
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
+#include "common/bytes.h"
 #include "common/machine/user_path.h"
 #include "common/reserved_keys.h"
 #include "config/units.h"
@@ -273,6 +274,15 @@ Result<uint64_t> PositiveNumberOf(const CommandLine& line, std::string_view opti
   KVD_ASSIGN_OR_RETURN(const uint64_t number, FromOption(option, config::ParseNumber(*text)));
   if (number > 0) return number;
   return BadOption(option, config::Refused(*text, "is too small; give 1 or more"));
+}
+
+Result<> CheckWordsAreUtf8(const std::vector<std::string>& words) {
+  const auto word = std::ranges::find_if_not(words, IsUtf8);
+  if (word == words.end()) return Ok();
+  return UsageFailure(
+      fmt::format("{} is not UTF-8 text; save the file as UTF-8. For binary data, use "
+                  "--key-encoding for keys, and put KEY --file FILE for values",
+                  Quoted(*word)));
 }
 
 }  // namespace kvd::kvctl

@@ -118,4 +118,8 @@ Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
 Result<uint64_t> PositiveNumberOf(const CommandLine& line, std::string_view option,
                                   uint64_t by_default);
 
+// Checks a line of a script. A file in Latin-1 would otherwise write other keys and values than its
+// author sees in it.
+Result<> CheckWordsAreUtf8(const std::vector<std::string>& words);
+
 }  // namespace kvd::kvctl

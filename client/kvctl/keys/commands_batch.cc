@@ -85,16 +85,6 @@ std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   return std::nullopt;
 }
 
-// A file in Latin-1 would otherwise write other keys and values than its author sees in it.
-Result<> CheckItemIsUtf8(const formats::Words& words) {
-  const auto word = std::ranges::find_if_not(words, IsUtf8);
-  if (word == words.end()) return Ok();
-  return UsageFailure(
-      fmt::format("{} is not UTF-8 text; save the file as UTF-8. For binary data, use "
-                  "--key-encoding for keys, and put KEY --file FILE for values",
-                  Quoted(*word)));
-}
-
 Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
   if (line.arguments.size() + line.options.count("file") + line.options.count("empty") != 2) {
     return UsageFailure(fmt::format("{}: give one of VALUE, --file, --empty", line.command->name));
@@ -152,7 +142,7 @@ class BatchReader {
       if (!item) return Ok();
       if (item->flaw) return Unreadable(file, *item);
       const std::string place = fmt::format("{}, line {}", NameOfInput(file), item->line);
-      KVD_RETURN_IF_ERROR(Placed(place, CheckItemIsUtf8(item->words)));
+      KVD_RETURN_IF_ERROR(Placed(place, CheckWordsAreUtf8(item->words)));
       KVD_RETURN_IF_ERROR(Placed(place, AddWords(item->words)));
     }
   }

@@ -71,10 +71,7 @@ Result<> ShowLargeCollection(Session& session, const CommandLine& line, const En
       return session.Print(RenderMeta(entry, format));
     if (session.console().out_is_terminal()) return session.Print(description + "\n");
   }
-  return Failure{.reason = "LARGE_COLLECTION",
-                 .message = fmt::format("key {} {} is more than one value; read it at the Redis "
-                                        "port, or copy it with kvctl export",
-                                        ShowKey(entry.key), description)};
+  return MoreThanOneValue(entry.key, *entry.root);
 }
 
 // Whether get reads its keys together, so that they are of one moment.
@@ -88,15 +85,11 @@ bool ReadsTogether(const CommandLine& line) {
 Result<> ShowLargeString(Session& session, const CommandLine& line, EntryView entry) {
   const std::string key(entry.key);
   WholeKeyReader reader = BulkKeyReader(session);
-  KVD_ASSIGN_OR_RETURN(const std::optional<client::KeyRoot> whole, ReadLargeString(reader, key));
-  if (!whole || (whole->version != entry.version && ReadsTogether(line))) {
-    return Failure{
-        .reason = "LARGE_COLLECTION",
-        .message = fmt::format("key {} has changed while it was read; try again{}", ShowKey(key),
-                               whole ? ", or accept several moments with --no-atomic" : "")};
-  }
-  entry.version = whole->version;
-  entry.value = whole->value;
+  KVD_ASSIGN_OR_RETURN(
+      const client::KeyRoot whole,
+      ReadListedString(reader, key, ReadsTogether(line) ? entry.version : std::nullopt));
+  entry.version = whole.version;
+  entry.value = whole.value;
   return WriteEntry(session, line, entry);
 }
 

@@ -11,12 +11,14 @@
 
 #include "client/formats/encoding.h"
 #include "client/kvctl/bulk/bulk.h"
+#include "client/kvctl/bulk/large_string.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/scan.h"
+#include "common/collection_format.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,10 +33,11 @@ struct ScanStyle {
   bool keys_only = false;
   bool on_terminal = false;
   char end = '\n';
+  bool is_one_moment = true;
 };
 
 std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style) {
-  const auto& [format, keys_only, on_terminal, end] = style;
+  const auto& [format, keys_only, on_terminal, end, is_one_moment] = style;
   if (format != Format::kJson) {
     const std::string key = KeyInLine(entry.key, format, on_terminal);
     if (keys_only) return key + end;
@@ -74,15 +77,36 @@ ScanStyle ScanStyleOf(Session& session, const CommandLine& line) {
   ScanStyle style{.format = session.settings().output,
                   .keys_only = line.command->name == "keys" || line.Has("keys-only"),
                   .on_terminal = session.console().out_is_terminal(),
-                  .end = line.Has("null") ? '\0' : '\n'};
+                  .end = line.Has("null") ? '\0' : '\n',
+                  .is_one_moment = !line.Has("no-atomic")};
   if (line.Has("null") && style.format == Format::kText) style.format = Format::kRaw;
   if (style.on_terminal && style.format == Format::kRaw) style.format = Format::kText;
   return style;
 }
 
+// Prints a key with parts in a format of exact bytes, where a summary would pass for its value.
+Result<> PrintLargeValue(Session& session, client::ScanEntry entry, const ScanStyle& style) {
+  if (!collection::LengthOfLargeString(entry.root)) return MoreThanOneValue(entry.key, entry.root);
+  WholeKeyReader reader = BulkKeyReader(session);
+  KVD_ASSIGN_OR_RETURN(
+      client::KeyRoot whole,
+      ReadListedString(reader, entry.key,
+                       style.is_one_moment ? std::optional(entry.version) : std::nullopt));
+  entry.value = std::move(whole.value);
+  entry.has_parts = false;
+  return session.Print(ScanLine(entry, style));
+}
+
 Result<> PrintEntries(Session& session, const client::ScanPage& page, const ScanStyle& style) {
+  const bool is_exact = style.format == Format::kRaw || style.format == Format::kHex ||
+                        style.format == Format::kBase64;
   std::string out;
   for (const client::ScanEntry& entry : page.entries) {
+    if (entry.has_parts && is_exact && !style.keys_only) {
+      KVD_RETURN_IF_ERROR(session.Print(std::exchange(out, {})));
+      KVD_RETURN_IF_ERROR(PrintLargeValue(session, entry, style));
+      continue;
+    }
     const std::string line = ScanLine(entry, style);
     if (style.end == '\0' && line.find('\0') + 1 < line.size()) {
       session.Report(session.Print(out));

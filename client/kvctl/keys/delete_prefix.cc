@@ -50,7 +50,12 @@ class PrefixDeletion {
     BeginRecord(impact);
     KVD_RETURN_IF_ERROR(AnnounceImpact(session_, impact, consent));
     AnnounceToAuditLog(session_, {.prefix = prefix(), .deletes = true});
-    return recorder_.Conclude(Report(Delete()));
+    KVD_RETURN_IF_ERROR(recorder_.Conclude(Report(Delete())));
+    if (kept_ == 0 || line_.Has("no-atomic")) return Ok();
+    return Failure{ExitCode::kDegraded, "KEYS_REMAIN",
+                   fmt::format("the prefix still has {}, because clients keep writing it; stop "
+                               "them, and run the command again",
+                               Plural(kept_, "key"))};
   }
 
  private:
@@ -157,12 +162,6 @@ class PrefixDeletion {
     Impact remaining;
     KVD_RETURN_IF_ERROR(Count(remaining));
     kept_ = *remaining.deletes;
-    if (kept_ > 0) {
-      session_.Warn("KEYS_REMAIN",
-                    fmt::format("the prefix still has {}, because clients keep writing it; stop "
-                                "them, and run the command again",
-                                Plural(kept_, "key")));
-    }
     return Ok();
   }
 

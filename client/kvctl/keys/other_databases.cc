@@ -61,17 +61,14 @@ void WarnIfDatabaseIsLeftOut(Session& session, const CommandLine& line, const st
   if (database) WarnOfLeftOutDatabase(session, prefix, *database);
 }
 
-Result<> CheckPrefixIsNotElsewhere(Session& session, const CommandLine& line,
-                                   const std::string& prefix) {
+Result<> CheckNoDatabaseIsLeftOut(Session& session, const CommandLine& line,
+                                  const std::string& prefix) {
   const auto database = FindLeftOutDatabase(session, line, prefix);
   if (!database) return Ok();
-  const auto page = session.cluster().List(
-      {.prefix = prefix}, 1,
-      {.timeout = PollTimeout(session), .want = client::Want::kKeys, .atomic = false});
-  if (!page.ok() || !page->entries.empty()) return Ok();
   return RefusalFor({"DATABASE_LEFT_OUT",
                      fmt::format("nothing was changed: database {0} has keys that begin with {1}, "
-                                 "and database 0 has none; add --db {0} to select them",
+                                 "and they would be left out; run the command once with --db 0 and "
+                                 "once with --db {0}, or without a prefix",
                                  *database, ShowKey(prefix)),
                      "add --db 0"});
 }

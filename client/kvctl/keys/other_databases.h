@@ -1,5 +1,5 @@
 // A prefix without --db covers only database 0 of the Redis port. Commands that save or copy a
-// prefix warn if it has keys in the other databases.
+// prefix refuse or warn if it has keys in the other databases.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -29,11 +29,10 @@ void WarnOfLeftOutDatabase(Session& session, std::string_view prefix, uint32_t d
 // if it cannot look, as without the right to read them. REQUIRES: the session is connected.
 void WarnIfDatabaseIsLeftOut(Session& session, const CommandLine& line, const std::string& prefix);
 
-// Refuses a backup or a new copy that would be empty, while another database has such keys. Where
-// database 0 has some too, a refusal would leave those without a backup. REQUIRES: the session is
+// Refuses a backup or a new copy if another database has such keys. REQUIRES: the session is
 // connected.
-Result<> CheckPrefixIsNotElsewhere(Session& session, const CommandLine& line,
-                                   const std::string& prefix);
+Result<> CheckNoDatabaseIsLeftOut(Session& session, const CommandLine& line,
+                                  const std::string& prefix);
 
 // Warns if the cluster has keys that begin with `prefix` only by their stored names, which a
 // command that changes keys leaves out (common/database_prefix.h). REQUIRES: the session is

@@ -221,7 +221,7 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
     if (!finished.ok()) return ExplainStop(finished.status(), *saved, name);
   }
   KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
-  if (!saved) KVD_RETURN_IF_ERROR(CheckPrefixIsNotElsewhere(session, line, prefix));
+  if (!saved) KVD_RETURN_IF_ERROR(CheckNoDatabaseIsLeftOut(session, line, prefix));
   UndoRecorder recorder(target, line, monitor.ReaderOf(monitor.target()));
   KVD_RETURN_IF_ERROR(BeginCopy(monitor, line, recorder, file, state, !saved));
 

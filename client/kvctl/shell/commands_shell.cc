@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/shell/commands.h"
 #include "client/kvctl/shell/grouped_puts.h"
@@ -114,7 +115,11 @@ class ScriptRunner {
       auto command = Read();
       if (!script_.status().ok()) return Stop(LocalFailure(script_.status()));
       if (command && command->flaw) return Stop(Unreadable(*command->flaw));
-      if (!command || !RunCommand(*std::move(command))) break;
+      if (!command) break;
+      if (const Result<> text = CheckWordsAreUtf8(command->words); !text.ok()) {
+        return Stop(Unreadable({{.line = command->line}, text.status().message}));
+      }
+      if (!RunCommand(*std::move(command))) break;
     }
     SendGroup();
     return interpreter_.first_error();

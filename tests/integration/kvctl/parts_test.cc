@@ -126,6 +126,11 @@ TEST_F(KeyWithPartsTest, ReadersGoOnAndNeverTakeTheRootForTheValue) {
 
   const std::string line = "a/queue\t(large collection)\thas_parts\n";
   EXPECT_EQ(source_.Kvctl({"scan"}).out, line + "a/z\tlast\n");
+  for (const char* format : {"raw", "hex", "base64"}) {
+    const Finished exact = source_.Kvctl({"scan", "-o", format});
+    EXPECT_EQ(exact.code, 1) << exact;
+    EXPECT_EQ(exact.out, "");
+  }
   EXPECT_THAT(source_.Kvctl({"shell", "--keep-going"}, "get a/queue\nget a/z\n").out,
               HasSubstr("last"));
   const Finished got = source_.Kvctl({"get", kKey, "a/z"});

@@ -173,7 +173,8 @@ TEST_F(RunRangeTest, DeletingAPrefixBesideASteadyWriterSaysThatKeysRemain) {
   node_.AfterEachPage([&](const v1::ScanRequest&) {
     EXPECT_TRUE(writer->Put("b-" + std::to_string(++pages), "v").ok());
   });
-  EXPECT_THAT(Out({"del", "--prefix", "b", "--yes"}), HasSubstr("kept 1 written meanwhile"));
+  EXPECT_EQ(Do({"del", "--prefix", "b", "--yes"}), ExitCode::kDegraded);
+  EXPECT_THAT(console_.out, HasSubstr("kept 1 written meanwhile"));
   EXPECT_THAT(console_.err, HasSubstr("still has 1 key"));
   EXPECT_THAT(node_.TakeSnapshotSteps(), ::testing::IsEmpty());
 }

@@ -139,7 +139,7 @@ TEST_F(RunRestoreTest, ExactRefusesWhatWouldDeleteTooMuch) {
   EXPECT_THAT(RefusalOf({"--exact", "-y", "--prefix", "u:4"}), HasSubstr("would only delete"));
   EXPECT_THAT(Err(ExitCode::kUsage, {"restore", "-", "--exact"}), HasSubstr("with a folder"));
   dir_ += "-of-some";
-  Out({"backup", "create", dir_, "--prefix", "u:"});
+  Out({"backup", "create", dir_, "--prefix", "u:", "--db", "0"});
   EXPECT_THAT(RefusalOf({"--exact", "--confirm", "demo"}), HasSubstr("would delete others"));
   EXPECT_THAT(RefusalOf({"--exact", "-y", "--prefix", "u"}), HasSubstr("would delete others"));
 }
@@ -181,17 +181,20 @@ TEST_F(RunRestoreTest, ABackupOfAFlushedClusterNamesTheLastOneWithKeys) {
   EXPECT_THAT(RefusalOf({"--yes"}, ExitCode::kUnsafe), HasSubstr("add --backup 000001-"));
 }
 
-TEST_F(RunRestoreTest, APrefixWithKeysOnlyInAnotherDatabaseGivesNoEmptyBackupOrCopy) {
+TEST_F(RunRestoreTest, ABackupOrACopyLeavesOutAnotherDatabaseOnlyOnRequest) {
   Out({"put", "z", "1", "--db", "1"});
   const client::FakeKvd other({.cluster_id = 7});
   EXPECT_THAT(Err(ExitCode::kUnsafe, {"replicate", "z", "--to", other.address(), "--once"}),
-              HasSubstr("add --db 1"));
+              HasSubstr("once with --db 1"));
   EXPECT_THAT(Err(ExitCode::kUnsafe, {"backup", "create", dir_, "--prefix", "z", "--yes"}),
               HasSubstr("add --db 0"));
   EXPECT_THAT(Out({"backup", "create", dir_, "--prefix", "z", "--db", "0"}),
               HasSubstr("backed up 0 keys"));
   Out({"put", "z", "1"});
-  EXPECT_THAT(Out({"backup", "create", dir_, "--prefix", "z"}), HasSubstr("backed up 1 key "));
+  EXPECT_THAT(Err(ExitCode::kUnsafe, {"backup", "create", dir_, "--prefix", "z"}),
+              HasSubstr("database 1 has keys"));
+  EXPECT_THAT(Out({"backup", "create", dir_, "--prefix", "z", "--db", "0"}),
+              HasSubstr("backed up 1 key "));
 }
 
 TEST_F(RunRestoreTest, APrefixThatLeavesOutADatabaseIsWarnedOf) {

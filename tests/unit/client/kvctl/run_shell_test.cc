@@ -97,6 +97,12 @@ TEST_F(RunShellTest, AScriptStopsAtItsFirstError) {
   EXPECT_EQ(Shell("del old", {"--keep-going", "--stop-on-error"}), ExitCode::kUsage);
 }
 
+TEST_F(RunShellTest, AScriptInLatin1StopsAtItsFirstSuchLine) {
+  EXPECT_EQ(Shell("put a 1\nput city K\xf6ln\nput b 1\n", {"--keep-going"}), ExitCode::kUsage);
+  EXPECT_THAT(console_.err, ::testing::ContainsRegex("line 2.*save the file as UTF-8"));
+  EXPECT_EQ(Out({"keys"}), "a\n");
+}
+
 TEST_F(RunShellTest, AScriptThatKeepsGoingHasTheExitCodeOfItsFirstError) {
   EXPECT_EQ(Shell("get nosuch\nput a 1\nget a; get b\n", {"--keep-going"}), ExitCode::kNotFound);
   EXPECT_EQ(Shell("put a 'one\ntwo'\nnonsense\nget nosuch\nexit\nput b 1\n", {"--keep-going"}),
