@@ -98,8 +98,9 @@ struct NodeEntry {
 
 struct TlsSettings {
   TlsMode mode = TlsMode::kDisabled;
-  bool allow_insecure = false;  // Permits plaintext on non-loopback addresses.
-  std::string ca_file;          // CA certificate path, ${node} not yet expanded. Empty: not given.
+  // Permits plaintext, and clients without a certificate, on addresses other than loopback.
+  bool allow_insecure = false;
+  std::string ca_file;  // CA certificate path, ${node} not yet expanded. Empty: not given.
   std::string cert_file;
   std::string key_file;
   std::optional<std::string> uri_prefix;

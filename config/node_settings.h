@@ -70,13 +70,10 @@ struct NodeSettings {
 [[nodiscard]] std::optional<std::string> WhyRespIsExposed(const ClusterFile& file,
                                                           const NodeSettings& settings);
 
-// Whether other machines can reach the node's gRPC port and need no certificate there, although the
-// file does not allow what is insecure.
-[[nodiscard]] bool IsGrpcOpenToOthers(const ClusterFile& file, const NodeSettings& settings);
-
-// Returns a message if the file has Redis passwords that others can bypass at the gRPC port.
-[[nodiscard]] std::optional<std::string> WhyPasswordsAreBypassed(const ClusterFile& file,
-                                                                 const NodeSettings& settings);
+// Returns a message if other machines could use the node's gRPC port with TLS but without a
+// certificate, and the file does not allow what is insecure.
+[[nodiscard]] std::optional<std::string> WhyGrpcIsExposed(const ClusterFile& file,
+                                                          const NodeSettings& settings);
 
 // An address that a node binds, and its key, such as "peer_listen".
 struct Listener {

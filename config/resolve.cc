@@ -99,21 +99,15 @@ std::optional<std::string> WhyRespIsExposed(const ClusterFile& file, const NodeS
       settings.name, at->ToString(), mode == TlsMode::kServer ? "authentication" : "TLS");
 }
 
-bool IsGrpcOpenToOthers(const ClusterFile& file, const NodeSettings& settings) {
-  return file.tls.mode != TlsMode::kMutual && !file.tls.allow_insecure &&
-         !settings.listen.is_loopback();
-}
-
-std::optional<std::string> WhyPasswordsAreBypassed(const ClusterFile& file,
-                                                   const NodeSettings& settings) {
+std::optional<std::string> WhyGrpcIsExposed(const ClusterFile& file, const NodeSettings& settings) {
   // Without any TLS, the check for plaintext refuses this address.
-  if (file.tls.mode != TlsMode::kServer || file.resp.users.empty()) return std::nullopt;
-  if (!IsGrpcOpenToOthers(file, settings)) return std::nullopt;
+  if (file.tls.mode != TlsMode::kServer || file.tls.allow_insecure) return std::nullopt;
+  if (settings.listen.is_loopback()) return std::nullopt;
   return fmt::format(
-      "{} would serve all keys on {} without authentication, because resp.users protects only the "
-      "Redis port; set tls.mode: mutual, where Redis clients keep their passwords, or write "
+      "{} would serve all keys on {} without authentication{}; set tls.mode: mutual, or write "
       "tls.allow_insecure: true",
-      settings.name, settings.listen.ToString());
+      settings.name, settings.listen.ToString(),
+      file.resp.users.empty() ? "" : ", because resp.users protects only the Redis port");
 }
 
 Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings) {
@@ -130,7 +124,7 @@ Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings) {
   if (const auto why = WhyRespIsExposed(file, settings)) {
     return MakeStatus(StatusCode::kInvalidArgument, *why);
   }
-  if (const auto why = WhyPasswordsAreBypassed(file, settings)) {
+  if (const auto why = WhyGrpcIsExposed(file, settings)) {
     return MakeStatus(StatusCode::kInvalidArgument, *why);
   }
   if (file.tls.mode != TlsMode::kDisabled || file.tls.allow_insecure) return OkStatus();

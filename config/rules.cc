@@ -228,12 +228,12 @@ void CheckPlaintext(const ClusterFile& file, Reading& reading) {
   reading.Hint(kHowToUseTls);
 }
 
-void CheckResp(const ClusterFile& file, Reading& reading) {
+void CheckAuthentication(const ClusterFile& file, Reading& reading) {
   if (!reading.Sound("tls.mode") || !reading.Sound("tls.allow_insecure")) return;
   for (size_t i = 0; i < file.nodes.size(); ++i) {
     const NodeSettings node = Resolve(file, i);
-    if (const auto bypass = WhyPasswordsAreBypassed(file, node)) {
-      return reading.Error(reading.PlaceOf("tls.mode"), *bypass);
+    if (const auto open = WhyGrpcIsExposed(file, node)) {
+      return reading.Error(reading.PlaceOf("tls.mode"), *open);
     }
     const auto why = WhyRespIsExposed(file, node);
     if (!why) continue;
@@ -390,7 +390,7 @@ void CheckRules(const ClusterFile& file, bool cluster_exists, Reading& reading) 
   CheckPorts(file, reading);
   CheckDataDirs(file, reading);
   CheckPlaintext(file, reading);
-  CheckResp(file, reading);
+  CheckAuthentication(file, reading);
   CheckSentinels(file, reading);
   CheckTls(file, reading);
   CheckAuth(file, reading);

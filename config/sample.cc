@@ -94,9 +94,8 @@ defaults:                        # These settings apply to all nodes. You can pu
 #   mode: mutual                   # The mode is disabled, server or mutual. With mutual, clients
 #                                  # must present certificates too.
 #   allow_insecure: false          # If true, plaintext is allowed on addresses that other machines
-#                                  # can reach. In mode server, it also allows a gRPC port on such
-#                                  # an address, although that port bypasses Redis passwords or
-#                                  # access rules.
+#                                  # can reach. Mode server needs it on such addresses too, because
+#                                  # it gives every gRPC client full access.
 #   ca_file: /etc/kvd/tls/ca.pem   # This file contains the certificate authorities that sign the
 #                                  # certificates of nodes and clients.
 #   cert_file: /etc/kvd/tls/${node}.pem

@@ -165,7 +165,6 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
   const std::optional<topology::Topology> stored = recovered.node.topology;
   const EffectiveAccess access = StartAccess(stored);
-  if (auto why = access.WhyPolicyIsBypassed()) return ExitError{kConfiguration, *std::move(why)};
   began_without_cluster_ = !stored;
   runtime_ = std::make_unique<runtime::Runtime>(
       runtime::Runtime::Options{
@@ -452,13 +451,7 @@ void Instance::OnTopology(const topology::Topology& topology) {
         {{"cluster", topology.cluster_name}, {"data_dir", AbsoluteDataDir(setup_)}}));
   }
   const absl::MutexLock lock(&configured_mu_);
-  const bool is_first = !access_.knows_cluster();
   if (!access_.SetCluster(topology)) return;
-  // A node that joins learns only here what a later start checks. Running members go on, because
-  // stopping them during a rolling change to mutual TLS could cost the majority.
-  if (const auto why = access_.WhyPolicyIsBypassed(); why && is_first) {
-    data_.Fail(MakeStatus(StatusCode::kFailedPrecondition, *why));
-  }
   if (topology.access != topology::HeldAccess()) {
     logger_.Write(InfoLine("access changed", {{"revision", topology.access.revision}}));
   }

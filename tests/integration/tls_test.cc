@@ -391,29 +391,6 @@ TEST_F(TlsTest, WithServerTlsClientsNeedNoCertificateAndNodesDo) {
   EXPECT_EQ(peer.code, 8) << peer;
 }
 
-TEST_F(TlsTest, ANodeThatWouldBypassTheRulesOfItsClusterNeitherJoinsNorStarts) {
-  Cluster cluster({.nodes = 2,
-                   .founders = 1,
-                   .partitions = 16,
-                   .settings = Settings("mutual"),
-                   .tls = FilesOf("root")});
-  GrantAllKeysToAlice(cluster);
-  const auto expect_refused = [&](int node, const std::filesystem::path& path) {
-    std::string file = ReadWholeFile(path);
-    const std::string with = "mode: mutual";
-    WriteWholeFile(path, file.replace(file.find(with), with.size(), "mode: server"));
-    const std::string address = cluster.address(node);
-    auto command = cluster.Command(node);
-    command.insert(command.end(), {"--listen", "0.0.0.0" + address.substr(address.rfind(':'))});
-    const Finished refused = RunToEnd({.command = command});
-    EXPECT_EQ(refused.code, 78) << refused;
-    EXPECT_THAT(refused.err, HasSubstr("the cluster holds access rules"));
-  };
-  expect_refused(2, cluster.file_of_joiners());
-  EXPECT_EQ(cluster.Stop(1), 0);
-  expect_refused(1, cluster.file());
-}
-
 TEST_F(TlsTest, ANodeWithoutTlsStaysOutside) {
   Cluster cluster({.nodes = 2,
                    .founders = 1,

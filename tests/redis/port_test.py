@@ -167,18 +167,19 @@ class StartTest(unittest.TestCase):
                 await_that("a write is taken", lambda: one("set", "k", "v") == "OK")
                 await_that("the other node reads it", lambda: other("get", "k") == b"v")
 
-    def test_passwords_need_mutual_tls_if_others_can_reach_the_grpc_port(self):
+    def test_a_grpc_port_that_others_can_reach_needs_mutual_tls(self):
         issue(self.folder, "node", "n1")
         files, user = TLS_FILES.format(self.folder), users(("u", "secret", "client"))
         for tls, is_refused in (("mode: server", True), ("mode: mutual", False),
                                 ("mode: server, allow_insecure: true", False)):
             for more, flags in (("    listen: 0.0.0.0:7400\n", ()),
                                 ("", ("--listen", "[::]:7400"))):
-                with self.subTest(tls=tls, given=more or flags):
-                    file = self.file(f"{more}{user}tls: {{ {tls}, {files} }}")
-                    checked = run(KVD, "--check-config", "-c", file, "-n", "n1", *flags)
-                    self.assertEqual(checked.returncode != 0, is_refused, checked.stderr)
-                    self.assertEqual(b"only the Redis port" in checked.stderr, is_refused)
+                for passwords, why in ((user, b"only the Redis port"), ("", b"without authent")):
+                    with self.subTest(tls=tls, given=more or flags, passwords=passwords):
+                        file = self.file(f"{more}{passwords}tls: {{ {tls}, {files} }}")
+                        checked = run(KVD, "--check-config", "-c", file, "-n", "n1", *flags)
+                        self.assertEqual(checked.returncode != 0, is_refused, checked.stderr)
+                        self.assertEqual(why in checked.stderr, is_refused)
 
     def test_off_loopback_the_port_needs_tls_and_authentication(self):
         issue(self.folder, "node", "n1")

@@ -12,7 +12,6 @@ namespace kvd::daemon {
 
 void EffectiveAccess::SetFile(const Setup& setup) {
   mode_ = setup.file.tls.mode;
-  is_open_to_others_ = config::IsGrpcOpenToOthers(setup.file, setup.node);
   has_resp_port_ = setup.node.resp_listen.has_value();
   resp_settings_ = {setup.file.resp, setup.file.limits, setup.node.uri_prefix, setup.file.log.slow};
   Combine({setup.file.auth, setup.file.resp.users, setup.node.uri_prefix});
@@ -48,13 +47,6 @@ void EffectiveAccess::AddTo(node::Configured& configured) const {
   configured.users_digest = has_resp_port_ ? security::DigestOfUsers(rules_->policy().users) : 0;
   configured.ignores_file_access = security::IgnoresFile(*rules_);
   configured.access_revision = rules_->revision();
-}
-
-std::optional<std::string> EffectiveAccess::WhyPolicyIsBypassed() const {
-  if (!is_open_to_others_ || held_.policy.empty()) return std::nullopt;
-  return "the cluster holds access rules, users or revocations, but this node would serve all keys "
-         "to other machines without authentication; set tls.mode: mutual, or write "
-         "tls.allow_insecure: true";
 }
 
 std::optional<LogLine> EffectiveAccess::DescribeIgnored() const {

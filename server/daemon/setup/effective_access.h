@@ -26,17 +26,10 @@ class EffectiveAccess {
   bool SetCluster(const topology::Topology& topology);
 
   [[nodiscard]] const std::shared_ptr<const security::Rules>& rules() const { return rules_; }
-  [[nodiscard]] bool knows_cluster() const {
-    return client_default_ != security::ClientDefault::kUnknown;
-  }
   [[nodiscard]] const resp::Settings& resp_settings() const { return resp_settings_; }
 
   // Sets the fields of `configured` that concern access.
   void AddTo(node::Configured& configured) const;
-
-  // Returns a message if the cluster holds an access policy, and this node would let other machines
-  // bypass it.
-  [[nodiscard]] std::optional<std::string> WhyPolicyIsBypassed() const;
 
   // A warning if the file or the cluster says something that has no effect.
   [[nodiscard]] std::optional<LogLine> DescribeIgnored() const;
@@ -46,7 +39,6 @@ class EffectiveAccess {
 
   config::TlsMode mode_ = config::TlsMode::kDisabled;
   bool has_resp_port_ = false;
-  bool is_open_to_others_ = false;
   topology::HeldAccess held_;
   security::ClientDefault client_default_ = security::ClientDefault::kUnknown;
   std::shared_ptr<const security::Rules> rules_;
