@@ -328,6 +328,20 @@ TEST(CommandLineTest, AMissingFileIsNamed) {
   EXPECT_THAT(refused.err, HasSubstr("/nowhere/cluster.yaml"));
 }
 
+TEST(CommandLineTest, ACheckRefusesOtherPartitionsThanTheDataHas) {
+  const Cluster cluster({.nodes = 1, .partitions = 16});
+  std::string file = ReadWholeFile(cluster.file());
+  const std::string founded = "partitions: 16";
+  WriteWholeFile(cluster.file(),
+                 file.replace(file.find(founded), founded.size(), "partitions: 32"));
+  const std::string path = cluster.file().string();
+  for (const Finished& check : {RunKvd({"--config", path, "--check-config"}),
+                                RunKvd({"--config", path, "--node", "n1", "--check-config"})}) {
+    EXPECT_EQ(check.code, 78) << check;
+    EXPECT_THAT(check.err, HasSubstr("cluster.partitions is 32 in the cluster file and 16 in"));
+  }
+}
+
 TEST(CommandLineTest, HelpVersionAndChecksEndWithZero) {
   EXPECT_EQ(RunKvd({"--help"}).code, 0);
   EXPECT_THAT(RunKvd({"--version"}).out,

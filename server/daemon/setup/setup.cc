@@ -10,6 +10,7 @@
 #include <array>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -23,9 +24,11 @@
 #include "server/daemon/process/started_by.h"
 #include "server/daemon/setup/access.h"
 #include "server/daemon/setup/certificates.h"
+#include "server/daemon/setup/module_options.h"
 #include "server/daemon/setup/reach.h"
 #include "server/daemon/setup/rights.h"
 #include "server/storage/data_dir.h"
+#include "server/topology/topology.h"
 
 namespace kvd::daemon {
 namespace {
@@ -109,6 +112,30 @@ bool IsBoundToCluster(const NodeCommandLine& line, const config::ClusterFile& fi
   return identity.ok() && identity->has_value() && !(*identity)->cluster_id.is_nil();
 }
 
+// Returns the topology in the node's data directory, if that can be read and lists the node.
+std::optional<topology::Topology> PeekTopology(const config::NodeSettings& node) {
+  const auto record = storage::PeekRecord(node.data_dir, storage::KeptRecord::kTopology);
+  if (!record.ok() || !*record) return std::nullopt;
+  auto stored = topology::DecodeAsStored(**record);
+  if (!stored.ok() || stored->FindName(node.name) == nullptr) return std::nullopt;
+  return *std::move(stored);
+}
+
+// Checks the settings that are fixed at founding against the data of the node `named`. Without a
+// name it takes each node that has data on this machine, where another cluster may use the path.
+Status CheckAgainstData(const config::ClusterFile& file,
+                        const std::optional<config::NodeSettings>& named) {
+  for (size_t i = 0; i < (named ? 1 : file.nodes.size()); ++i) {
+    const config::NodeSettings node = named ? *named : config::Resolve(file, i);
+    const auto stored = PeekTopology(node);
+    if (!stored || (!named && stored->cluster_name != file.cluster.name)) continue;
+    KVD_RETURN_IF_ERROR(
+        Annotate(topology::CheckTerms(TermsOf(file), *stored),
+                 fmt::format("{} would not start on {}", node.name, node.data_dir)));
+  }
+  return OkStatus();
+}
+
 OrFailure<Loaded> LoadFile(const NodeCommandLine& line) {
   const StatusOr<std::string> path = line.config_path ? *line.config_path : config::FindDefault();
   if (!path.ok()) return Misconfigured(Message(path.status()));
@@ -162,10 +189,12 @@ Ended CheckConfig(const NodeCommandLine& line) {
   if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
   const auto& [path, text, file, warnings] = std::get<Loaded>(loaded);
   Ended ended{.out = {}, .error = warnings};
+  std::optional<config::NodeSettings> named;
   if (line.node_flag || line.node_environment) {
     auto setup = MakeSetup(line);
     if (const auto* failure = std::get_if<ExitError>(&setup)) return Ends(*failure);
     const auto& made = std::get<Setup>(setup);
+    named = made.node;
     if (const auto wrong = WhatIsOutOfReach(made)) return Ends({kConfiguration, *wrong});
     if (const auto why = WhyNobodyGetsHere(made)) {
       ended.error += fmt::format("{}: warning: {}\n", made.path, *why);
@@ -178,6 +207,9 @@ Ended CheckConfig(const NodeCommandLine& line) {
       const auto refused = WhatClientsRefuse(made, *own);
       if (refused) ended.error += fmt::format("{}: warning: {}\n", made.path, *refused);
     }
+  }
+  if (const Status fits = CheckAgainstData(file, named); !fits.ok()) {
+    return Ends({kConfiguration, fmt::format("{}: {}", path, Message(fits))});
   }
   ended.out =
       fmt::format("{}: ok, cluster {}, {}, {}\n", path, file.cluster.name,
