@@ -66,12 +66,15 @@ void CheckPartitions(const ClusterFile& file, Reading& reading) {
                               partitions, std::bit_floor(partitions), std::bit_ceil(partitions)));
     return;
   }
+  // Some nodes own one partition more than the others, which matters if that is over a tenth more.
+  const size_t nodes = file.nodes.size();
+  if (nodes == 0 || partitions % nodes == 0 || partitions / nodes >= 10) return;
   // Recommend 100 partitions per node, rounded down to a power of two: 256 for 3 nodes.
-  const auto wanted = std::min<size_t>(kMaxPartitions, std::bit_floor(100 * file.nodes.size()));
+  const auto wanted = std::min<size_t>(kMaxPartitions, std::bit_floor(100 * nodes));
   if (partitions >= wanted) return;
   reading.Warn(place, fmt::format("cluster.partitions is {}, too few to spread evenly over {}; "
                                   "it cannot be changed later: write {} or more",
-                                  partitions, Plural(file.nodes.size(), "node"), wanted));
+                                  partitions, Plural(nodes, "node"), wanted));
 }
 
 void CheckNames(const ClusterFile& file, Reading& reading) {

@@ -17,9 +17,9 @@ std::string_view Describe(KeyKind kind) {
     case KeyKind::kChoiceList:
       return "a list of words, like [read, write]";
     case KeyKind::kNumber:
-      return "a number, without quotes";
+      return "a number";
     case KeyKind::kBoolean:
-      return "true or false, without quotes";
+      return "true or false";
     case KeyKind::kSize:
       return "a size (examples: 512, 4KiB, 1MiB)";
     case KeyKind::kShare:
@@ -148,7 +148,7 @@ void Section::WrongKind(std::string_view key, const YamlNode& node, KeyKind kind
   const std::string_view found = node.kind == YamlNode::Kind::kList && node.items.empty()
                                      ? "an empty list"
                                      : Describe(node.kind);
-  Wrong(node, fmt::format("{} must be {}, here is {}", key, Describe(kind), found), true);
+  Wrong(node, fmt::format("{} must be {}, but the file has {}", key, Describe(kind), found), true);
 }
 
 void Section::NoneOf(std::string_view key, const YamlNode& node,
@@ -187,7 +187,10 @@ std::optional<uint64_t> Section::ReadLargeNumber(std::string_view key, NumberRan
   const YamlNode* node = TakeScalar(key, KeyKind::kNumber);
   if (node == nullptr) return std::nullopt;
   if (node->quoted) {
-    WrongKind(key, *node, KeyKind::kNumber);
+    Wrong(
+        *node,
+        fmt::format("{} must be a number; remove the quotes around {}", key, InQuotes(node->text)),
+        true);
     return std::nullopt;
   }
   const auto value = ParseNumber(node->text);

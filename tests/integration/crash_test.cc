@@ -123,7 +123,7 @@ TEST(CrashTest, TheOthersShowWhoIsDownAndLaterThatItIsBack) {
     EXPECT_THAT(status.out, HasSubstr("cluster demo   DEGRADED   2/3 nodes up"));
     EXPECT_THAT(status.out, HasSubstr("n2 is unreachable"));
     EXPECT_THAT(status.out, ContainsRegex("n[13] owns? its"));
-    EXPECT_THAT(status.out, HasSubstr("if one more node fails, no key is"));
+    EXPECT_THAT(status.out, HasSubstr("if one more node fails, no key can be"));
     EXPECT_THAT(status.out, HasSubstr("next: start n2"));
 
     nlohmann::json object;

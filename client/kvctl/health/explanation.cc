@@ -84,9 +84,9 @@ std::string WhatOneMoreFailureDoes(const Survey& survey) {
     return is_ring_true ? ", and would be if one more node failed" : "";
   }
   if (outlook.any_stops_as_much && outlook.stopped_with_it == outlook.partitions) {
-    return "; if one more node fails, no key is";
+    return "; if one more node fails, no key can be read or written";
   }
-  return fmt::format("; if {} fails too, {} of {} partitions are not", outlook.weakest,
+  return fmt::format("; if {} fails too, {} of {} partitions lose their quorum", outlook.weakest,
                      outlook.stopped_with_it, outlook.partitions);
 }
 

@@ -15,10 +15,9 @@ using client::NodeState;
 using client::Ring;
 using client::RingPartition;
 
-// A draining node counts as up until it has stopped.
+// A draining node still serves, but is gone in a moment.
 bool IsUp(const Ring& ring, uint32_t node) {
-  const NodeState state = ring.nodes[node].state;
-  return state == NodeState::kUp || state == NodeState::kDraining;
+  return ring.nodes[node].state == NodeState::kUp;
 }
 
 // How many more replicas may fail; negative if the partition has no majority.

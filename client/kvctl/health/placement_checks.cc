@@ -51,7 +51,7 @@ void CheckMajorities(const Survey& survey, Health& health) {
   }
   if (const Outlook outlook = LookAhead(ring); !outlook.weakest.empty()) {
     return health.AddAdvice(
-        {.what = fmt::format("if {} fails, {} of {} partitions have none",
+        {.what = fmt::format("if {} fails, {} of {} partitions lose their quorum",
                              outlook.any_stops_as_much ? "any node" : outlook.weakest,
                              outlook.stopped_with_it, outlook.partitions),
          .meaning = "their keys could then be neither read nor written",

@@ -245,10 +245,11 @@ TEST(ParseTest, NumbersAreDecimalAndUnquoted) {
   EXPECT_THAT(said("0o17"), ElementsAre(HasSubstr("in decimal")));
   EXPECT_THAT(said("1e3"), ElementsAre(HasSubstr("not a whole number")));
   EXPECT_THAT(said("-1"), ElementsAre(HasSubstr("not a whole number")));
-  EXPECT_THAT(said("'10'"), ElementsAre(HasSubstr("must be a number, without quotes")));
-  EXPECT_THAT(said("[10]"), ElementsAre(HasSubstr("here is a list")));
-  EXPECT_THAT(said("{}"), ElementsAre(HasSubstr("here is a map")));
-  EXPECT_THAT(said("~"), ElementsAre(HasSubstr("here is nothing")));
+  EXPECT_THAT(said("'10'"),
+              ElementsAre(HasSubstr("must be a number; remove the quotes around '10'")));
+  EXPECT_THAT(said("[10]"), ElementsAre(HasSubstr("but the file has a list")));
+  EXPECT_THAT(said("{}"), ElementsAre(HasSubstr("but the file has a map")));
+  EXPECT_THAT(said("~"), ElementsAre(HasSubstr("but the file has nothing")));
   EXPECT_THAT(said("0"), ElementsAre(HasSubstr("max_connections is 0, must be 1..1000000")));
   EXPECT_THAT(said("99999999999999999999"), ElementsAre(HasSubstr("is too large")));
 }
@@ -256,7 +257,7 @@ TEST(ParseTest, NumbersAreDecimalAndUnquoted) {
 TEST(ParseTest, BooleansAreTrueOrFalse) {
   for (const char* value : {"yes", "on", "y", "tRue", "1", "'true'", "~"}) {
     EXPECT_THAT(Said(MinimalAnd("tls: { allow_insecure: " + std::string(value) + " }\n")),
-                ElementsAre(HasSubstr("true or false, without quotes")))
+                ElementsAre(HasSubstr("must be true or false")))
         << value;
   }
   for (const std::string value : {"true", "True", "TRUE", "false", "False", "FALSE"}) {
@@ -376,8 +377,9 @@ TEST(ParseTest, SectionWithAllKeysCommentedOutIsEmpty) {
 }
 
 TEST(ParseTest, SectionOfTheWrongTypeIsOneErrorOnly) {
-  EXPECT_THAT(Said("version: 1\ncluster: demo\nnodes: [{name: a, address: 'localhost:7400'}]\n"),
-              ElementsAre("2:10: error: cluster must be a map of keys, here is a single value"));
+  EXPECT_THAT(
+      Said("version: 1\ncluster: demo\nnodes: [{name: a, address: 'localhost:7400'}]\n"),
+      ElementsAre("2:10: error: cluster must be a map of keys, but the file has a single value"));
   EXPECT_THAT(Said("version: 1\ncluster: {name: a}\nnodes: {n1: {}}\n"),
               Contains(HasSubstr("nodes must be a list of maps")));
   EXPECT_THAT(Said(MinimalAnd("auth: { rules: [x] }\n")),

@@ -46,16 +46,16 @@ TEST(RulesTest, PartitionsAreAPowerOfTwo) {
   EXPECT_THAT(Said(Hosts(1, "name: a, partitions: 300")),
               ElementsAre(HasSubstr("must be a power of two, like 256 or 512")));
   EXPECT_THAT(Said(Hosts(1, "name: a, partitions: 8")), ElementsAre(HasSubstr("16..16384")));
-  EXPECT_THAT(Said(Hosts(1, "name: a, partitions: 16")), ElementsAre(HasSubstr("warning")));
+  EXPECT_THAT(Said(Hosts(1, "name: a, partitions: 16")), IsEmpty());
 }
 
-TEST(RulesTest, TooFewPartitionsForTheNodesIsAWarning) {
-  EXPECT_THAT(Said(Hosts(5, "name: a")), IsEmpty());
+TEST(RulesTest, PartitionsThatSpreadUnevenlyAreAWarning) {
+  EXPECT_THAT(Said(Hosts(6, "name: a")), IsEmpty());
+  EXPECT_THAT(Said(Hosts(4, "name: a, partitions: 16")), IsEmpty());
   EXPECT_THAT(
-      Said(Hosts(6, "name: a")),
-      ElementsAre(HasSubstr("warning: cluster.partitions is 256, too few to spread evenly "
+      Said(Hosts(6, "name: a, partitions: 32")),
+      ElementsAre(HasSubstr("warning: cluster.partitions is 32, too few to spread evenly "
                             "over 6 nodes; it cannot be changed later: write 512 or more")));
-  EXPECT_THAT(Said(Hosts(6, "name: a, partitions: 512")), IsEmpty());
   EXPECT_THAT(Said(Hosts(300, "name: a, partitions: 16384")), IsEmpty());
 }
 
@@ -194,8 +194,8 @@ TEST(RulesTest, WhatARuleAllowsIsAListOfRights) {
                    allow + " }] }\n"));
   };
   EXPECT_THAT(said("[]"), IsEmpty());
-  EXPECT_THAT(said(""), ElementsAre(HasSubstr("here is nothing")));
-  EXPECT_THAT(said("read"), ElementsAre(HasSubstr("here is a single value")));
+  EXPECT_THAT(said(""), ElementsAre(HasSubstr("but the file has nothing")));
+  EXPECT_THAT(said("read"), ElementsAre(HasSubstr("but the file has a single value")));
   EXPECT_THAT(said("[read, read]"), ElementsAre(HasSubstr("names 'read' twice")));
   EXPECT_THAT(said("[reed]"), ElementsAre(HasSubstr("did you mean 'read'?")));
   EXPECT_THAT(said("[[read]]"), ElementsAre(HasSubstr("allow takes only read, write, admin")));

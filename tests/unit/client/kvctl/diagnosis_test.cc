@@ -171,7 +171,7 @@ TEST_F(DiagnosisTest, EveryOtherFindingSaysWhatNext) {
   EXPECT_EQ(others, 5U);
   EXPECT_EQ(On("nodes").grade, Grade::kWrong);
   EXPECT_EQ(On("endpoints").what, "1 of 3 does not answer: 10.0.0.3:7400 (connection refused)");
-  EXPECT_EQ(On("majority").what, "if any node fails, 4 of 4 partitions have none");
+  EXPECT_EQ(On("majority").what, "if any node fails, 4 of 4 partitions lose their quorum");
 }
 
 TEST_F(DiagnosisTest, EndpointsOfTwoClustersAreWrong) {

@@ -90,9 +90,10 @@ TEST_F(HealthTest, LossOfOneOfThreeLeavesNothingToLose) {
   const Health health = Judged();
   EXPECT_EQ(health.state(), Health::State::kDegraded);
   EXPECT_THAT(health.problems(), ElementsAre(Says("n3 is unreachable; n1 owns its 1 partition")));
-  EXPECT_THAT(health.meanings(),
-              ElementsAre("every key is served; if one more node fails, no key is",
-                          "replicas of n3 cannot be rebuilt: no other node can take them"));
+  EXPECT_THAT(
+      health.meanings(),
+      ElementsAre("every key is served; if one more node fails, no key can be read or written",
+                  "replicas of n3 cannot be rebuilt: no other node can take them"));
   EXPECT_THAT(health.next_steps(),
               ElementsAre("start n3 (its log or journalctl -u kvd@n3 says why it stopped), or if "
                           "it is lost: give n3 the address of a new host in the cluster file, and "
@@ -130,8 +131,9 @@ TEST_F(HealthTest, WhereNodesRemainALostOneIsRemoved) {
   Build(6, {5});
   const Health health = Judged();
   // Partitions 3, 4 and 5 have two of three replicas left: n5 holds one of 3 and 4, n1 of 4 and 5.
-  EXPECT_THAT(health.meanings(),
-              ElementsAre("every key is served; if n1 fails too, 2 of 6 partitions are not"));
+  EXPECT_THAT(
+      health.meanings(),
+      ElementsAre("every key is served; if n1 fails too, 2 of 6 partitions lose their quorum"));
   EXPECT_THAT(health.next_steps(),
               ElementsAre(::testing::EndsWith(", or do without it: kvctl remove n6 --confirm n6")));
 }
