@@ -14,6 +14,7 @@
 #include "server/rpc/transport/connection_limiter.h"
 #include "server/runtime/steady_clock.h"
 #include "tests/support/eventually.h"
+#include "tests/support/latch.h"
 #include "tests/unit/server/rpc/nothing_is_due.h"
 
 namespace kvd::rpc {
@@ -94,7 +95,7 @@ TEST_F(GoawayTest, WhatClientsAskWhileTheyAreSentAwayIsAnswered) {
     });
     if (&call == &calls[500]) SendAway();
   }
-  underway.wait();
+  kvd::testing::AwaitLatch(underway);
   for (const Call& call : calls) ASSERT_TRUE(call.status.ok()) << call.status.error_message();
   EXPECT_TRUE(kvd::testing::Eventually([&] { return HaveAllLeft(); }));
 }

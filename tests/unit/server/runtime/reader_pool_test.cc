@@ -10,6 +10,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "absl/time/clock.h"
+#include "tests/support/latch.h"
 
 namespace kvd::runtime {
 namespace {
@@ -47,7 +48,7 @@ TEST_F(ReaderPoolTest, AQuickDiskHasOneReader) {
       done.count_down();
     });
   }
-  done.wait();
+  kvd::testing::AwaitLatch(done);
   EXPECT_EQ(readers.size(), 1U);
 }
 
@@ -68,7 +69,7 @@ TEST_F(ReaderPoolTest, TheBacklogOfAQuickDiskHasAReaderForEachShard) {
       done.count_down();
     });
   }
-  done.wait();
+  kvd::testing::AwaitLatch(done);
   EXPECT_EQ(readers.size(), 3U);
 }
 
@@ -86,7 +87,7 @@ TEST_F(ReaderPoolTest, ItReadsNoFurtherAheadThanEnoughValues) {
       done.count_down();
     });
   }
-  done.wait();
+  kvd::testing::AwaitLatch(done);
   EXPECT_EQ(waits, 2);
 }
 

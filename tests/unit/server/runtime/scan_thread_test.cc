@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "tests/support/latch.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 
@@ -79,7 +80,7 @@ TEST(ScanThreadTest, AHelperTakesOnlyTheShortPagesOfABacklog) {
     busy.wait();
   }
   queued.count_down();
-  read.wait();
+  kvd::testing::AwaitLatch(read);
   EXPECT_EQ(readers[kLongPage], readers.front());
   EXPECT_NE(readers.back(), readers.front());
 }
@@ -104,7 +105,7 @@ TEST(ScanThreadTest, TheShortPagesOfEachShardHaveAThreadAndLongPagesShareTheFirs
     threads.Do(node::ScanJob{
         node::Ticket{page}, {.limit = limits[page]}, {}, Instant::max(), rounds[page]});
   }
-  read.wait();
+  kvd::testing::AwaitLatch(read);
   EXPECT_EQ(readers[0], readers[1]);
   EXPECT_NE(readers[0], readers[2]);
   EXPECT_EQ(readers[3], readers[2]) << "a short page outside of a round";
@@ -127,7 +128,7 @@ TEST(ScanThreadTest, ALongYieldIsFollowedByManySmallJobsWithoutOne) {
     thread.Do(
         node::ScanJob{node::Ticket{page}, {.limit = 1}, {{PartitionId{0}, 0}}, Instant::max()});
   }
-  read.wait();
+  kvd::testing::AwaitLatch(read);
   EXPECT_EQ(yields, 1);
 }
 
